@@ -93,10 +93,13 @@ final class EffectLog {
     }
 
     void add(long index, BrokerEffect effect) {
-      latest = new Position(index, index == latest.index() ? latest.count() + 1 : 1);
-      if (latest.compareTo(received) > 0) {
-        items.add(new Item(latest, translation.apply(effect)));
-        replyBytes += replyBytesOf(effect);
+      // Positions count single deliveries, since replicas may divide them into different runs.
+      for (BrokerEffect single : effect.singles()) {
+        latest = new Position(index, index == latest.index() ? latest.count() + 1 : 1);
+        if (latest.compareTo(received) > 0) {
+          items.add(new Item(latest, translation.apply(single)));
+          replyBytes += replyBytesOf(single);
+        }
       }
     }
 
@@ -212,7 +215,9 @@ final class EffectLog {
 
   private static long bytesOf(BrokerEffect effect) {
     if (effect instanceof BrokerEffect.Deliver delivery) {
-      return EFFECT_BYTES + delivery.message().sizeBytes();
+      return EFFECT_BYTES + delivery.encoded().sizeBytes();
+    } else if (effect instanceof BrokerEffect.DeliverRun run) {
+      return (long) EFFECT_BYTES * run.count() + run.sizeBytes();
     }
     return Math.max(EFFECT_BYTES, replyBytesOf(effect));
   }

@@ -42,7 +42,7 @@ class TopicMachineTest {
           new BrokerConnection.Listener() {
             @Override
             public void heard(List<BrokerEffect> effects) {
-              heard.addAll(effects);
+              effects.forEach(effect -> heard.addAll(effect.singles()));
             }
 
             @Override

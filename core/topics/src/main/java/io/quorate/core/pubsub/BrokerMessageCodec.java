@@ -4,7 +4,6 @@ import static io.quorate.core.codec.ByteWriter.varintBytes;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.pubsub.broker.BrokerLimits;
 import io.quorate.core.pubsub.broker.BrokerMessageAccess;
 import io.quorate.core.pubsub.broker.Fields;
 import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
@@ -26,10 +25,19 @@ final class BrokerMessageCodec implements BrokerMessageAccess {
 
   @Override
   public void write(ByteWriter out, Message message) {
-    out.text(message.rawKey()).varint(message.headers().size());
-    message.headers().forEach((name, value) -> out.text(name).text(value));
+    if (hasTexts(message)) {
+      out.text(message.rawKey()).varint(message.headers().size());
+      message.headers().forEach((name, value) -> out.text(name).text(value));
+    } else {
+      // An empty key, and no headers.
+      out.int16(0);
+    }
     Fields.write(out, producerOf(message));
     out.block(message.rawPayload());
+  }
+
+  private static boolean hasTexts(Message message) {
+    return !message.rawKey().isEmpty() || !message.headers().isEmpty();
   }
 
   @Override
@@ -51,12 +59,8 @@ final class BrokerMessageCodec implements BrokerMessageAccess {
 
   @Override
   public Message read(ByteReader in) {
-    String key = in.text(3 * BrokerLimits.MAX_KEY_LENGTH, "key");
-    int count = in.count(2, "headers");
-    // More than a publisher may add, since a dead letter also has its reason.
-    if (count > 2 * BrokerLimits.MAX_HEADERS) {
-      throw in.malformed(count + " headers");
-    }
+    String key = Fields.key(in);
+    int count = Fields.headerCount(in);
     SortedMap<String, String> headers = count == 0 ? Message.NO_HEADERS : headers(in, count);
     Message.Stamp producer = Fields.producer(in).map(BrokerMessageCodec::stamp).orElse(null);
     return Message.owning(key, headers, in.block(), producer);
@@ -65,8 +69,7 @@ final class BrokerMessageCodec implements BrokerMessageAccess {
   private static SortedMap<String, String> headers(ByteReader in, int count) {
     SortedMap<String, String> headers = new TreeMap<>();
     for (int i = 0; i < count; i++) {
-      String name = in.text(3 * BrokerLimits.MAX_HEADER_LENGTH, "header name");
-      headers.put(name, in.text(BrokerLimits.MAX_HEADER_BYTES, "header"));
+      headers.put(Fields.headerName(in), Fields.headerValue(in));
     }
     return Collections.unmodifiableSortedMap(headers);
   }

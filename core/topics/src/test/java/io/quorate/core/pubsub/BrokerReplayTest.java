@@ -62,7 +62,7 @@ class BrokerReplayTest {
             .as("seed %d step %d", seed, i)
             .isEqualTo(withoutTellingAgain(step));
         script.heard(step.effects());
-        step.effects().forEach(BrokerReplayTest::throughBytes);
+        CoreBench.singles(step.effects()).forEach(BrokerReplayTest::throughBytes);
         assertThat(Outcome.CODEC.decode(Outcome.CODEC.encode(step.outcomes())))
             .isEqualTo(step.outcomes());
       }
@@ -165,7 +165,7 @@ class BrokerReplayTest {
 
   /** Only who was there when a message was given up tells the next owner of it as well. */
   private static List<BrokerEffect> withoutTellingAgain(BrokerCore.Step step) {
-    return step.effects().stream()
+    return CoreBench.singles(step.effects()).stream()
         .filter(
             effect ->
                 !(effect instanceof BrokerEffect.Missed missed
@@ -206,7 +206,7 @@ class BrokerReplayTest {
     }
 
     void heard(List<BrokerEffect> effects) {
-      for (BrokerEffect effect : effects) {
+      for (BrokerEffect effect : CoreBench.singles(effects)) {
         if (effect instanceof BrokerEffect.Deliver deliver) {
           open.add(deliver);
           deliveries++;

@@ -92,8 +92,8 @@ class BusMutantTest {
             "messages_are_counted_from_any_place_of_a_compacted_topic"),
         bug(
             "credits are not taken",
-            "broker.Cursor",
-            "to.credits--;",
+            "broker.BrokerSubscription",
+            "credits--;",
             "",
             "a_deleted_topic_gives_back_the_credits_that_its_messages_took"),
         bug(
@@ -159,7 +159,7 @@ class BusMutantTest {
         bug(
             "a lost subscription goes on behind what it had not handled",
             "bus.Places",
-            "unsettled.isEmpty() ? next : unsettled.firstKey();",
+            "unsettled.isEmpty() ? next : unsettled.first();",
             "next;",
             "it_goes_on_at_the_first_message_that_is_not_handled_however_often_it_is_lost"),
         bug(
@@ -285,7 +285,7 @@ class BusMutantTest {
         bug(
             "acknowledgements wait though the credits run out",
             "bus.Settler",
-            "queue.size() >= maxWaiting",
+            "queued >= maxWaiting",
             "maxWaiting == 0",
             "acknowledgements_do_not_wait_once_half_of_the_credits_are_gone"),
         bug(

@@ -41,8 +41,12 @@ public final class CoreBench {
 
   List<Outcome> step(BrokerCommand command) {
     BrokerCore.Step step = core.step(nowMillis, command);
-    heard.addAll(step.effects());
+    heard.addAll(singles(step.effects()));
     return step.outcomes();
+  }
+
+  static List<BrokerEffect> singles(List<BrokerEffect> effects) {
+    return effects.stream().flatMap(effect -> effect.singles().stream()).toList();
   }
 
   public Outcome one(BrokerCommand command) {

@@ -160,8 +160,8 @@ class HistoryFilesTest {
     String name = HexFormat.of().formatHex(snapshot.files.get(0).name().getBytes(US_ASCII));
     assertThat(HexFormat.of().formatHex(snapshot.state))
         .endsWith(
-            ("ffffffd9" + "566fa19b")
-                + ("00" + "01" + "00" + "e807" + "e807" + "f929" + "8927")
+            ("ffffffd9" + "70923639")
+                + ("00" + "01" + "00" + "e807" + "e807" + "eb2a" + "8927")
                 + ("14" + name + "00" + "9227" + "a2b07314")
                 + ("00000000" + "00000000"));
   }

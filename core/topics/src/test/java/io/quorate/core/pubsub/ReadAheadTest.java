@@ -66,7 +66,7 @@ class ReadAheadTest {
 
   /** Returns the number of deliveries. */
   private long step(BrokerCommand command) {
-    return core.step(1, command).effects().stream()
+    return CoreBench.singles(core.step(1, command).effects()).stream()
         .filter(BrokerEffect.Deliver.class::isInstance)
         .count();
   }

@@ -41,6 +41,13 @@ public final class AscendingMap<V> {
     return slot < 0 ? null : value(slot);
   }
 
+  /** The value of the highest key up to {@code key}; may be null if that key has been removed. */
+  V floor(long key) {
+    int slot = find(key);
+    slot = slot < 0 ? -slot - 2 : slot;
+    return slot < first ? null : value(slot);
+  }
+
   public void put(long key, V value) {
     if (end == keys.length) {
       makeRoom();

@@ -106,8 +106,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
     if (command instanceof BrokerCommand.Publish publish) {
       Fields.write(out.int8(3).text(publish.topic()), publish.stamp());
       out.varint(publish.messages().size());
-      out.ensureRoom(publish.messages().stream().mapToInt(messages::minBytes).sum());
-      publish.messages().forEach(message -> messages.write(out, message));
+      write(out, publish.messages());
     } else if (command instanceof BrokerCommand.Schedule schedule) {
       Fields.write(out.int8(18).text(schedule.topic()), schedule.stamp());
       out.varint(schedule.messages().size());
@@ -176,6 +175,17 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       seek.sequences().forEach(out::varint);
     } else {
       throw new AssertionError("unhandled command " + command);
+    }
+  }
+
+  private void write(ByteWriter out, List<Message> all) {
+    if (all instanceof EncodedMessageList) {
+      List<EncodedMessage> encoded = EncodedMessageList.encode(all);
+      out.ensureRoom(encoded.stream().mapToInt(message -> message.length).sum());
+      encoded.forEach(message -> message.write(out));
+    } else {
+      out.ensureRoom(all.stream().mapToInt(messages::minBytes).sum());
+      all.forEach(message -> messages.write(out, message));
     }
   }
 
@@ -262,13 +272,13 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
     return list;
   }
 
-  private List<Message> several(ByteReader in) {
+  private static List<Message> several(ByteReader in) {
     int count = in.count(MIN_MESSAGE_BYTES, "messages");
-    List<Message> several = new ArrayList<>(count);
+    List<EncodedMessage> several = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
-      several.add(messages.read(in));
+      several.add(EncodedMessage.read(in));
     }
-    return several;
+    return new EncodedMessageList(several);
   }
 
   private List<Message> scheduled(ByteReader in) {

@@ -189,14 +189,14 @@ final class BrokerConsumerGroup {
       return best;
     }
     for (BrokerSubscription each : members) {
-      if (best != null && best.outstanding.isEmpty()) {
+      if (best != null && best.outstandingCount() == 0) {
         break;
       }
       if (each.shares
           && !each.readOnly
           && !each.stalled
           && each.hasRoomInWindow()
-          && (best == null || each.outstanding.size() < best.outstanding.size())) {
+          && (best == null || each.outstandingCount() < best.outstandingCount())) {
         best = each;
       }
     }

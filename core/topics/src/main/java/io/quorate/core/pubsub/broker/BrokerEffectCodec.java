@@ -85,7 +85,7 @@ public final class BrokerEffectCodec implements Codec<BrokerEffect> {
         .varint(deliver.generation())
         .varint(deliver.attempt())
         .varint(deliver.timestampMillis());
-    messages.write(out, deliver.message());
+    deliver.encoded().write(out);
     out.bool(deliver.replyTo().isPresent());
     deliver.replyTo().ifPresent(replyTo -> Fields.write(out, replyTo));
     out.varint(deliver.heldFrom());
@@ -131,7 +131,7 @@ public final class BrokerEffectCodec implements Codec<BrokerEffect> {
         in.varint(),
         Fields.number(in),
         in.varint(),
-        messages.read(in),
+        EncodedMessage.read(in).detached(),
         in.bool() ? Optional.of(Fields.replyTo(in)) : Optional.empty(),
         saysHeld ? in.varint() : NOTHING_SAID);
   }

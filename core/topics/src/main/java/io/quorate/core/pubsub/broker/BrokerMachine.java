@@ -1,6 +1,5 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.ReplyTo;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.StartPosition;
@@ -67,7 +66,7 @@ public final class BrokerMachine {
   }
 
   private MessageMemory newMemory() {
-    return new MessageMemory(messages, histories.get(), heapBytes);
+    return new MessageMemory(histories.get(), heapBytes);
   }
 
   /** Heap used by messages that cannot be moved out. */
@@ -459,7 +458,7 @@ public final class BrokerMachine {
     return each(
         publish.topic(),
         publish.stamp(),
-        publish.messages(),
+        EncodedMessageList.encode(publish.messages()),
         (topic, message, stamp) -> topic.store(message, stamp, null));
   }
 
@@ -468,12 +467,12 @@ public final class BrokerMachine {
     return each(schedule.topic(), schedule.stamp(), schedule.messages(), BrokerTopic::schedule);
   }
 
-  private interface Storing {
-    Outcome store(BrokerTopic topic, Message message, ProducerSequence stamp);
+  private interface Storing<M> {
+    Outcome store(BrokerTopic topic, M message, ProducerSequence stamp);
   }
 
-  private List<Outcome> each(
-      String name, Optional<ProducerSequence> first, List<Message> messages, Storing storing) {
+  private <M> List<Outcome> each(
+      String name, Optional<ProducerSequence> first, List<M> messages, Storing<M> storing) {
     BrokerTopic topic = turn.topics.get(name);
     if (topic != null && topic.waiting != null && topic.waiting.retryAtMillis() > turn.nowMillis) {
       // Due messages wait for room, which new messages must not take from them.
@@ -482,7 +481,7 @@ public final class BrokerMachine {
     List<Outcome> outcomes = new ArrayList<>(messages.size());
     boolean recognises = topic != null && topic.options.kind() == TopicKind.DEDUP;
     ProducerSequence stamp = recognises ? first.orElse(null) : null;
-    for (Message message : messages) {
+    for (M message : messages) {
       outcomes.add(topic == null ? noTopic(name) : storing.store(topic, message, stamp));
       if (stamp != null) {
         stamp = new ProducerSequence(stamp.producer(), stamp.sequence() + 1);
@@ -561,7 +560,7 @@ public final class BrokerMachine {
     if (failed) {
       subscription.lostSinceMillis = subscription.session.heardMillis();
     }
-    subscription.outstanding.values().forEach(held -> held.cursor().lost(held.sequence()));
+    subscription.outstanding().values().forEach(held -> held.cursor().lost(held.sequence()));
     for (String name : List.copyOf(subscription.topics)) {
       BrokerConsumerGroup group = turn.topics.get(name).groups.get(subscription.groupKey());
       group.leave(subscription, failed);

@@ -118,8 +118,8 @@ final class BrokerStateCodec {
       if (cursor.owner != null) {
         out.text(cursor.owner.session.name).varint(cursor.owner.number);
       }
-      out.varint(cursor.unsettled.size());
-      cursor.unsettled.values().forEach(message -> write(out, message));
+      out.varint(cursor.unsettled().size());
+      cursor.unsettled().values().forEach(message -> write(out, message));
       out.varint(cursor.held.size());
       cursor.held.forEach(
           (key, behind) -> {
@@ -143,8 +143,8 @@ final class BrokerStateCodec {
   }
 
   private static void writeHeld(ByteWriter out, BrokerSubscription subscription) {
-    out.varint(subscription.outstanding.size());
-    subscription.outstanding.forEach(
+    out.varint(subscription.outstanding().size());
+    subscription.outstanding().forEach(
         (tag, delivery) ->
             out.varint(tag).varint(delivery.cursor().serial).varint(delivery.sequence()));
     out.varint(subscription.starving.size());
@@ -281,7 +281,7 @@ final class BrokerStateCodec {
 
   private void readHeld(BrokerSubscription subscription) {
     for (int i = in.count(3, "outstanding"); i > 0; i--) {
-      subscription.outstanding.put(
+      subscription.outstanding().put(
           in.varint(), new BrokerSubscription.Outstanding(cursor(), in.varint()));
     }
     for (int i = in.count(1, "starving"); i > 0; i--) {

@@ -34,8 +34,11 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
    */
   final SortedSet<String> busyTopics = new TreeSet<>();
 
-  /** Deliveries by tag, in the order of tags. */
-  final AscendingMap<Outstanding> outstanding = new AscendingMap<>();
+  /** The outstanding first deliveries, as long as only acknowledgements have concerned them. */
+  final DeliveryRun.Table runs = new DeliveryRun.Table();
+
+  /** The other outstanding deliveries, by tag. */
+  private final AscendingMap<Outstanding> outstanding = new AscendingMap<>();
 
   /** Cursors that could hand out something; not empty only if there are no credits. */
   final Set<Cursor> starving = new LinkedHashSet<>();
@@ -93,6 +96,43 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     this.credits = wish.credits();
     this.turn = turn;
     turn.hasHadReaders |= readOnly;
+  }
+
+  /** All outstanding deliveries by tag. Spreads the runs. */
+  AscendingMap<Outstanding> outstanding() {
+    runs.spread();
+    return outstanding;
+  }
+
+  /** The outstanding delivery {@code tag}, or null. Spreads its run. */
+  private Outstanding delivery(long tag) {
+    DeliveryRun run = runs.withTag(tag);
+    if (run != null) {
+      run.spread();
+    }
+    return outstanding.get(tag);
+  }
+
+  int outstandingCount() {
+    return outstanding.size() + runs.deliveries();
+  }
+
+  boolean isOutstanding(long tag) {
+    return outstanding.get(tag) != null || runs.withTag(tag) != null;
+  }
+
+  /** Records an outstanding delivery that is not in a run. */
+  void track(long tag, Outstanding delivery) {
+    outstanding.put(tag, delivery);
+  }
+
+  /** Takes a credit and {@link #nextTag} for a delivery that already counts as outstanding. */
+  void takeCredit(int messageBytes) {
+    credits--;
+    if (extra != null) {
+      extra.handedOut(this, nextTag, messageBytes);
+    }
+    nextTag++;
   }
 
   /** Changes the subscriber's rights. A reader that may now consume keeps its progress. */
@@ -170,13 +210,16 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     if (settlement.count() > 1) {
       return acknowledge(settlement);
     }
+    if (settlement.verdict() == BrokerCommand.Verdict.ACK && shortenRun(settlement.tag(), 1) > 0) {
+      return Outcome.DONE;
+    }
     Outcome outcome = settleIfItCounts(settlement, settlement.tag());
     boolean released = settlement.verdict() == BrokerCommand.Verdict.RELEASE;
     return released ? new Outcome.PutBack(nextTag) : outcome;
   }
 
   private Outcome withDelivery(long tag, BiConsumer<Cursor, Cursor.Unsettled> action) {
-    Outstanding delivery = outstanding.get(tag);
+    Outstanding delivery = delivery(tag);
     Cursor.Unsettled message =
         delivery == null ? null : delivery.cursor().inFlight(this, delivery.sequence(), tag);
     if (message == null) {
@@ -191,7 +234,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   }
 
   boolean hasRoomInWindow() {
-    return outstanding.size() < window && hasCredit();
+    return outstandingCount() < window && hasCredit();
   }
 
   /** Gives a turn to the cursors whose messages this member may take, each first at times. */
@@ -239,7 +282,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     if (verdict != BrokerCommand.Verdict.RELEASE) {
       window = Math.min(window + 1, BrokerLimits.MAX_CREDITS);
     } else if (shares && cursor.isShared() && message.key.isEmpty()) {
-      window = Math.max(1, outstanding.size());
+      window = Math.max(1, outstandingCount());
     }
   }
 
@@ -250,7 +293,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     } else if (note instanceof SubscriberNote.Renews renewal) {
       renews = renewal.enabled();
     } else if (note instanceof SubscriberNote.Begins begins) {
-      if (outstanding.get(begins.tag()) != null) {
+      if (delivery(begins.tag()) != null) {
         begun.add(begins.tag());
       }
     }
@@ -258,32 +301,65 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
 
   private Outcome acknowledge(BrokerCommand.Settlement run) {
     List<Long> fenced = new ArrayList<>();
-    for (int i = 0; i < run.count(); i++) {
-      if (settleIfItCounts(run, run.tag() + i) != Outcome.DONE) {
+    for (int i = 0; i < run.count(); ) {
+      int together = shortenRun(run.tag() + i, run.count() - i);
+      if (together == 0 && settleIfItCounts(run, run.tag() + i) != Outcome.DONE) {
         fenced.add(run.tag() + i);
       }
+      i += Math.max(1, together);
     }
     return fenced.isEmpty() ? Outcome.DONE : new Outcome.PartlyFenced(fenced);
   }
 
+  /**
+   * Acknowledges up to {@code most} deliveries if a run begins at {@code tag}; returns their
+   * number. Cursors get their turns in the same order as with {@link #settleIfItCounts}, since
+   * replicas spread their runs at different times.
+   */
+  private int shortenRun(long tag, int most) {
+    DeliveryRun run = runs.withTag(tag);
+    if (run == null || run.tag() != tag || stalled) {
+      return 0;
+    }
+    int count = Math.min(most, run.size());
+    run.shorten(count);
+    giveCredit();
+    noteWork(run.cursor);
+    if (run.isUnsettled()) {
+      window = Math.min(window + count, BrokerLimits.MAX_CREDITS);
+      turn.markDirty(run.cursor);
+      run.cursor.group.endBackoff();
+    }
+    credits += count - 1;
+    for (int i = 1; i < count && !starving.isEmpty(); i++) {
+      wakeStarving();
+    }
+    return count;
+  }
+
+  /** Records that this subscriber has handled a message of {@code cursor}, or has failed to. */
+  private void noteWork(Cursor cursor) {
+    if (turn.hasHadReaders && cursor.owner == this && !readOnly) {
+      cursor.provisional = null;
+      noteSignsOfWork(ReadOnlySubscriberRules.SIGNS_OF_A_WORKER);
+    }
+  }
+
   private Outcome settleIfItCounts(BrokerCommand.Settlement settlement, long tag) {
-    Outstanding delivery = outstanding.remove(tag);
+    Outstanding delivery = delivery(tag);
     if (delivery == null) {
       return Outcome.refused(
           Refusal.Code.FENCED, "delivery " + tag + " was settled before, or never made");
     }
+    outstanding.remove(tag);
     if (!begun.isEmpty()) {
       begun.remove(tag);
     }
     giveCredit();
     recover();
     Cursor cursor = delivery.cursor();
-    if (turn.hasHadReaders
-        && cursor.owner == this
-        && !readOnly
-        && settlement.verdict() != BrokerCommand.Verdict.RELEASE) {
-      cursor.provisional = null;
-      noteSignsOfWork(ReadOnlySubscriberRules.SIGNS_OF_A_WORKER);
+    if (settlement.verdict() != BrokerCommand.Verdict.RELEASE) {
+      noteWork(cursor);
     }
     if (cursor.topic.options.kind() == TopicKind.MEMORY) {
       return Outcome.DONE;
@@ -321,6 +397,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   void forget(BrokerTopic topic) {
     removeTopic(topic.name);
     starving.removeIf(cursor -> cursor.topic == topic);
+    runs.spread();
     outstanding.forEach(
         (tag, delivery) -> {
           if (delivery.cursor().topic == topic) {
@@ -350,6 +427,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
 
   /** Hands out again what counts, and takes back the credits of what does not. */
   void resume() {
+    runs.spread();
     outstanding.forEach(
         (tag, delivery) -> {
           if (!delivery.cursor().repeat(this, delivery.sequence(), tag)) {

@@ -45,6 +45,9 @@ final class BrokerTopic {
     /** True while the oldest message has expired, and waits for a subscriber. */
     boolean overdue;
 
+    /** The {@link Turn#round} in which all cursors were last told of new messages. */
+    private long announcedInRound = -1;
+
     /** Creates the next partition of the topic. */
     Partition(long serial) {
       super(serial);
@@ -76,6 +79,14 @@ final class BrokerTopic {
         } else {
           log.dropOldest();
         }
+      }
+    }
+
+    /** Gives each cursor a turn, once for all messages that are stored together. */
+    private void announce() {
+      if (announcedInRound != turn.round) {
+        announcedInRound = turn.round;
+        groups.values().forEach(group -> turn.markDirty(group.cursors.get(index)));
       }
     }
 
@@ -134,6 +145,8 @@ final class BrokerTopic {
    * too.
    */
   void change(TopicOptions wish) {
+    // The runs of a cursor must time out in their order, even if the time limit becomes shorter.
+    groups.values().forEach(group -> group.cursors.forEach(cursor -> cursor.runs.spread()));
     options = wish;
     ackTimeoutMillis = wish.redelivery().ackTimeout().toMillis();
     dedup.resize(wish.dedupWindow(), wish.maxProducers());
@@ -165,6 +178,7 @@ final class BrokerTopic {
       group.cursors.add(new Cursor(turn.serial(), this, group, i, next));
     }
     groups.put(key, group);
+    partitions.forEach(partition -> partition.announcedInRound = -1);
     return group;
   }
 
@@ -279,8 +293,8 @@ final class BrokerTopic {
    *     if there is none
    * @param replyTo null if no answer is wanted
    */
-  Outcome store(Message message, ProducerSequence stamp, ReplyTo replyTo) {
-    ProducerSequence id = turn.messages.producerOf(message).orElse(stamp);
+  Outcome store(EncodedMessage message, ProducerSequence stamp, ReplyTo replyTo) {
+    ProducerSequence id = message.producer == null ? stamp : message.producer;
     boolean recognise = options.kind() == TopicKind.DEDUP && id != null;
     Outcome former = recognise ? dedup.former(id) : null;
     if (former == null) {
@@ -291,12 +305,16 @@ final class BrokerTopic {
     }
     Receipt receipt = put(message, replyTo);
     if (receipt == null) {
-      return full(partitionOf(message));
+      return full(partitionOf(message.key()));
     }
     if (recognise) {
       dedup.remember(id, receipt);
     }
     return new Outcome.Stored(receipt);
+  }
+
+  Outcome store(Message message, ProducerSequence stamp, ReplyTo replyTo) {
+    return store(EncodedMessage.of(message), stamp, replyTo);
   }
 
   private Outcome full(int index) {
@@ -316,21 +334,20 @@ final class BrokerTopic {
   }
 
   /** Appends {@code message} to its partition; null if that is full. */
-  private Receipt put(Message message, ReplyTo replyTo) {
+  private Receipt put(EncodedMessage message, ReplyTo replyTo) {
     int index = partitionWithRoom(message);
     if (index < 0) {
       return null;
     }
     Partition partition = partitions.get(index);
-    if (PartitionEntry.keyOf(message).isEmpty()) {
-      roundRobin = (index + 1) % partitions.size();
+    if (message.key().isEmpty()) {
+      roundRobin = following(index);
     }
     Receipt receipt = new Receipt(index, partition.log.end(), false);
     partition.log.append(
-        new PartitionEntry(
-            receipt.sequence(), turn.nowMillis, turn.messages.asStored(message), replyTo));
+        new PartitionEntry(receipt.sequence(), turn.nowMillis, message.asStored(), replyTo));
     turn.agenda.update(partition);
-    groups.values().forEach(group -> turn.markDirty(group.cursors.get(index)));
+    partition.announce();
     return receipt;
   }
 
@@ -338,16 +355,20 @@ final class BrokerTopic {
    * Makes room for {@code message}; returns the partition, or -1 if there is no room. A message
    * without a key skips full partitions, except at level 1, where older releases must agree.
    */
-  private int partitionWithRoom(Message message) {
-    int first = partitionOf(message);
-    int choices = turn.level > 1 && PartitionEntry.keyOf(message).isEmpty() ? partitions.size() : 1;
+  private int partitionWithRoom(EncodedMessage message) {
+    int index = partitionOf(message.key());
+    int choices = turn.level > 1 && message.key().isEmpty() ? partitions.size() : 1;
     for (int i = 0; i < choices; i++) {
-      int index = (first + i) % partitions.size();
       if (makeRoom(partitions.get(index).log, index, message)) {
         return index;
       }
+      index = following(index);
     }
     return -1;
+  }
+
+  private int following(int partition) {
+    return partition + 1 == partitions.size() ? 0 : partition + 1;
   }
 
   /**
@@ -359,10 +380,11 @@ final class BrokerTopic {
       return store(message, stamp, null);
     }
     ProducerSequence id = turn.messages.producerOf(message).orElse(stamp);
+    EncodedMessage stored = EncodedMessage.of(turn.messages.asStored(message));
     boolean recognise = options.kind() == TopicKind.DEDUP && id != null;
     Outcome former = recognise ? dedup.former(id) : null;
     if (former == null) {
-      former = objection(message);
+      former = objection(stored);
     }
     if (former != null) {
       return former;
@@ -372,8 +394,8 @@ final class BrokerTopic {
     }
     long atMillis = message.deliverAt().orElseThrow().toEpochMilli();
     boolean othersAreDue = waiting.isDue();
-    long number = waiting.add(atMillis, turn.messages.asStored(message));
-    Receipt receipt = new Receipt(partitionOf(message), number, false);
+    long number = waiting.add(atMillis, stored);
+    Receipt receipt = new Receipt(partitionOf(stored.key()), number, false);
     if (!othersAreDue && waiting.isDue()) {
       // Its time has passed, so the next message of the command must not overtake it.
       waiting.timePassed(turn.nowMillis);
@@ -386,11 +408,11 @@ final class BrokerTopic {
   }
 
   /** Stores a message whose time has come; false if its partition is full. */
-  boolean storeWaiting(Message message) {
+  boolean storeWaiting(EncodedMessage message) {
     return put(message, null) != null;
   }
 
-  private Outcome objection(Message message) {
+  private Outcome objection(EncodedMessage message) {
     if (message.sizeBytes() > options.maxMessageBytes()
         && DeadLetterRouter.asPublished(turn, message).sizeBytes() > options.maxMessageBytes()) {
       return Outcome.refused(
@@ -402,7 +424,7 @@ final class BrokerTopic {
               + ", which takes at most "
               + options.maxMessageBytes());
     }
-    if (options.retention().compacted() && PartitionEntry.keyOf(message).isEmpty()) {
+    if (options.retention().compacted() && message.key().isEmpty()) {
       return Outcome.refused(
           Refusal.Code.NO_KEY, "message without a key for topic " + name + ", which is compacted");
     }
@@ -410,11 +432,10 @@ final class BrokerTopic {
   }
 
   /**
-   * The partition for {@code message}; depends on the key's characters and the number of
-   * partitions.
+   * The partition for a message with {@code key}, which may be empty; depends on the key's
+   * characters and the number of partitions.
    */
-  int partitionOf(Message message) {
-    String key = PartitionEntry.keyOf(message);
+  int partitionOf(String key) {
     if (key.isEmpty()) {
       return roundRobin;
     }
@@ -426,10 +447,10 @@ final class BrokerTopic {
    * Drops messages that no group needs, to make room for {@code message}; returns whether there is
    * room.
    */
-  private boolean makeRoom(PartitionLog log, int index, Message message) {
-    PartitionEntry replaced = log.replacedBy(message);
+  private boolean makeRoom(PartitionLog log, int index, EncodedMessage message) {
+    PartitionEntry replaced = log.replacedBy(message.key());
     int freedCount = replaced == null ? 0 : 1;
-    long freedBytes = replaced == null ? 0 : replaced.message().sizeBytes();
+    long freedBytes = replaced == null ? 0 : replaced.sizeBytes();
     Retention retention = options.retention();
     while (log.count() - freedCount >= retention.maxMessages()
         || log.bytes() - freedBytes + message.sizeBytes() > retention.maxBytes()) {
@@ -438,7 +459,7 @@ final class BrokerTopic {
         return true;
       }
       PartitionEntry tombstone = log.oldestTombstone();
-      if (tombstone != null && tombstone != replaced && mayDropTombstone(log, index)) {
+      if (tombstone != null && !tombstone.equals(replaced) && mayDropTombstone(log, index)) {
         log.dropTombstone();
       } else if (options.overflow() == Overflow.DROP_OLDEST) {
         if (replaced != null && log.oldestSequence() == replaced.sequence()) {
@@ -460,7 +481,7 @@ final class BrokerTopic {
    * Returns whether a partition that is full of unsettled messages still takes {@code message}. The
    * default limits stay low for settled messages, which would otherwise fill the memory.
    */
-  private boolean fitsBacklog(PartitionLog log, Message message) {
+  private boolean fitsBacklog(PartitionLog log, EncodedMessage message) {
     Retention limits = options.retention();
     int messages =
         limits.maxMessages() == DEFAULTS.maxMessages() ? BACKLOG_MESSAGES : limits.maxMessages();

@@ -10,7 +10,6 @@ import java.util.zip.CRC32C;
  */
 final class ChunkBlockIndex {
   private final PartitionChunk chunk;
-  private final BrokerMessageAccess messages;
 
   /** The offset of each entry, and the end of the last one. */
   private final int[] offsets;
@@ -22,16 +21,15 @@ final class ChunkBlockIndex {
   private final long[] sequences;
 
   /** Reads the block of {@code chunk}. */
-  ChunkBlockIndex(PartitionChunk chunk, BrokerMessageAccess messages) {
+  ChunkBlockIndex(PartitionChunk chunk) {
     this.chunk = chunk;
-    this.messages = messages;
     this.offsets = new int[chunk.to + 1];
     this.checksums = new int[chunk.to];
     long[] all = new long[chunk.to];
     byte[] block = chunk.block.read();
     ByteReader in = new ByteReader(block);
     for (int i = 0; i < chunk.to; i++) {
-      all[i] = PartitionEntry.read(in, messages).sequence();
+      all[i] = PartitionEntry.read(in).sequence();
       offsets[i + 1] = in.position();
       checksums[i] = checksum(block, offsets[i], offsets[i + 1] - offsets[i]);
     }
@@ -58,7 +56,7 @@ final class ChunkBlockIndex {
       // Reading the whole block reports the damage, with file and position.
       bytes = Arrays.copyOfRange(chunk.block.read(), offsets[index], offsets[index + 1]);
     }
-    return PartitionEntry.read(new ByteReader(bytes), messages);
+    return PartitionEntry.read(new ByteReader(bytes));
   }
 
   private static int checksum(byte[] bytes, int offset, int length) {

@@ -100,8 +100,11 @@ final class Cursor extends Timed {
   /** True while it waits for its next {@link Turn#pump}. */
   boolean dirty;
 
-  /** By sequence, ascending: each is added as {@link #next} passes it. */
-  final AscendingMap<Unsettled> unsettled = new AscendingMap<>();
+  /** The first deliveries that are in flight, until an event other than an acknowledgement. */
+  final DeliveryRun.Table runs = new DeliveryRun.Table();
+
+  /** The other unsettled messages, by sequence. */
+  private final AscendingMap<Unsettled> unsettled = new AscendingMap<>();
 
   /** Passed by {@link #next} and held back, and never handed out yet. */
   private final TreeSet<Long> passedOver = new TreeSet<>();
@@ -136,12 +139,31 @@ final class Cursor extends Timed {
 
   @Override
   long dueMillis() {
-    return deadlines.firstMillis();
+    DeliveryRun first = runs.first();
+    return Math.min(deadlines.firstMillis(), first == null ? NEVER : first.atMillis);
   }
 
   /** Everything below it is settled. */
   long floor() {
-    return unsettled.isEmpty() ? next : unsettled.firstKey();
+    DeliveryRun first = runs.first();
+    long single = unsettled.isEmpty() ? next : unsettled.firstKey();
+    return first == null ? single : Math.min(single, first.sequence());
+  }
+
+  /** All unsettled messages by sequence. Spreads the runs. */
+  AscendingMap<Unsettled> unsettled() {
+    runs.spread();
+    return unsettled;
+  }
+
+  /** Records a delivery of a run that is being spread. The agenda already has its time limit. */
+  void track(Unsettled message) {
+    unsettled.put(message.sequence, message);
+    deadlines.add(message);
+  }
+
+  private boolean hasRoom() {
+    return unsettled.size() + runs.deliveries() < topic.options.redelivery().maxUnsettled();
   }
 
   private boolean settledWhenHandedOut() {
@@ -152,9 +174,9 @@ final class Cursor extends Timed {
     if (ReadOnlySubscriberRules.isBorrowed(this)) {
       return new GroupStatus.Position(provisional.parked(), log.countFrom(provisional.parked()), 0);
     }
-    long open = unsettled.values().stream().filter(message -> log.has(message.sequence)).count();
+    long open = unsettled().values().stream().filter(message -> log.has(message.sequence)).count();
     long inHand =
-        unsettled.values().stream().filter(message -> message.state == State.IN_FLIGHT).count();
+        unsettled().values().stream().filter(message -> message.state == State.IN_FLIGHT).count();
     return new GroupStatus.Position(floor(), open + log.countFrom(next), (int) inHand);
   }
 
@@ -182,7 +204,7 @@ final class Cursor extends Timed {
         return;
       }
       if (ready.isEmpty()) {
-        handOut(takeNext(), owner);
+        handOutNext(owner);
       } else {
         handOutReady(ready.first(), owner);
       }
@@ -237,12 +259,13 @@ final class Cursor extends Timed {
     }
     boolean hasKey = !log.atOrAfter(next).key().isEmpty();
     if (hasKey ? owner.hasCredit() : taker != null) {
-      handOut(takeNext(), hasKey ? owner : taker);
+      handOutNext(hasKey ? owner : taker);
       return true;
     }
-    if (hasKey && taker.outstanding.isEmpty()) {
+    if (hasKey && taker.outstandingCount() == 0) {
       // Messages for the idle member may follow.
-      PartitionEntry entry = takeNext();
+      PartitionEntry entry = log.atOrAfter(next);
+      next = entry.sequence() + 1;
       restore(new Unsettled(entry.sequence(), entry.key(), State.READY));
       return true;
     }
@@ -251,7 +274,7 @@ final class Cursor extends Timed {
 
   /** Passes over what cannot be handed out; whether something can. */
   private boolean skipWhatIsGone() {
-    while (unsettled.size() < topic.options.redelivery().maxUnsettled()) {
+    while (hasRoom()) {
       if (next < log.start()) {
         missed(next, log.start(), Gap.Reason.RETENTION);
         next = log.start();
@@ -260,7 +283,7 @@ final class Cursor extends Timed {
       if (entry == null) {
         return false;
       }
-      if (DeadLetterRouter.isForOthers(this, entry.message())) {
+      if (DeadLetterRouter.isForOthers(this, entry.encoded())) {
         next = entry.sequence() + 1;
         continue;
       }
@@ -277,10 +300,40 @@ final class Cursor extends Timed {
     return false;
   }
 
-  private PartitionEntry takeNext() {
-    PartitionEntry entry = log.atOrAfter(next);
-    next = entry.sequence() + 1;
-    return entry;
+  /** Hands out the next message, and in the same run the following ones that are for {@code to}. */
+  private void handOutNext(BrokerSubscription to) {
+    PartitionLog.Span span = log.spanFrom(next);
+    EntryBlock entries = span.entries();
+    long atMillis = settledWhenHandedOut() ? NEVER : turn.nowMillis + topic.ackTimeoutMillis;
+    DeliveryRun run = new DeliveryRun(this, to, entries.sequence(span.from()), atMillis);
+    boolean isShared = isShared();
+    int end = span.from();
+    do {
+      run.add(entries.sizeBytes(end++));
+    } while (end < span.to()
+        && entries.continuesRun(end)
+        && recipientOf(entries.key(end), isShared) == to);
+    run.keepKeys(entries, span.from());
+    next = run.sequence() + run.size();
+    turn.agenda.update(this);
+    turn.emit(
+        run.size() == 1
+            ? delivery(to, entries.entry(span.from()), run.tag(), heldFrom())
+            : deliveries(to, new PartitionLog.Span(entries, span.from(), end), run.tag()));
+  }
+
+  /** The member that gets a new message with {@code key} now; null if the message must wait. */
+  private BrokerSubscription recipientOf(String key, boolean isShared) {
+    if (!hasRoom() || (!held.isEmpty() && held.containsKey(key))) {
+      return null;
+    } else if (isShared && key.isEmpty()) {
+      return group.leastBusy(owner);
+    }
+    return owner.hasCredit() ? owner : null;
+  }
+
+  private long heldFrom() {
+    return passedOver.isEmpty() ? next : passedOver.first();
   }
 
   /** Hands out a message that is ready, or reports that it is gone. */
@@ -297,28 +350,38 @@ final class Cursor extends Timed {
   }
 
   private void handOut(PartitionEntry entry, BrokerSubscription to) {
-    to.credits--;
-    long tag = to.nextTag++;
-    to.outstanding.put(tag, new BrokerSubscription.Outstanding(this, entry.sequence()));
-    if (to.extra != null) {
-      to.extra.handedOut(to, tag, entry.message().sizeBytes());
-    }
+    long tag = to.nextTag;
+    to.track(tag, new BrokerSubscription.Outstanding(this, entry.sequence()));
+    to.takeCredit(entry.sizeBytes());
     if (!settledWhenHandedOut()) {
-      long sequence = entry.sequence();
-      Unsettled handed = unsettled.get(sequence);
-      if (handed == null) {
-        handed = new Unsettled(sequence, entry.key(), State.IN_FLIGHT);
-        unsettled.put(sequence, handed);
-      } else {
-        passedOver.remove(sequence);
-      }
+      Unsettled handed = unsettled.get(entry.sequence());
+      passedOver.remove(entry.sequence());
       handed.attempts++;
       handed.tag = tag;
       handed.holder = to;
       move(handed, State.IN_FLIGHT, turn.nowMillis + topic.ackTimeoutMillis);
     }
-    long heldFrom = passedOver.isEmpty() ? next : passedOver.first();
-    turn.emit(delivery(to, entry, tag, heldFrom));
+    turn.emit(delivery(to, entry, tag, heldFrom()));
+  }
+
+  private BrokerEffect deliveries(BrokerSubscription to, PartitionLog.Span span, long tag) {
+    EntryBlock entries = span.entries();
+    // A slow subscriber must not keep a whole chunk in the heap for each of its credits.
+    boolean copies = entries.isMuchLargerThan(span.from(), span.to());
+    return new BrokerEffect.DeliverRun(
+        to.session.name,
+        to.number,
+        tag,
+        topic.options.kind(),
+        topic.name,
+        topic.epoch,
+        partition,
+        generation,
+        entries.timestampMillis(span.from()),
+        copies ? entries.copy(span.from(), span.to()) : entries.view(),
+        copies ? 0 : span.from(),
+        span.to() - span.from(),
+        heldFrom());
   }
 
   private BrokerEffect.Deliver delivery(
@@ -336,7 +399,7 @@ final class Cursor extends Timed {
         generation,
         message == null ? 1 : message.failures + 1,
         entry.timestampMillis(),
-        DeadLetterRouter.asPublished(turn, entry.message()),
+        DeadLetterRouter.asPublished(turn, entry.encoded()).detached(),
         Optional.ofNullable(
             entry.replyTo() != null && ReadOnlySubscriberRules.mayReply(this)
                 ? entry.replyTo()
@@ -406,7 +469,7 @@ final class Cursor extends Timed {
   /** Makes a settled message ready again, unless it is gone. */
   void deliverAgain(long sequence) {
     PartitionEntry entry = log.get(sequence);
-    if (entry != null && sequence < next && unsettled.get(sequence) == null) {
+    if (entry != null && sequence < next && unsettled().get(sequence) == null) {
       restore(new Unsettled(sequence, entry.key(), State.READY));
       turn.markDirty(this);
     }
@@ -452,7 +515,7 @@ final class Cursor extends Timed {
     if (!message.key.isEmpty()) {
       TreeSet<Long> behind = held.computeIfAbsent(message.key, key -> new TreeSet<>());
       behind.add(message.sequence);
-      for (Unsettled later : unsettled.values()) {
+      for (Unsettled later : unsettled().values()) {
         if (later.sequence > message.sequence && later.key.equals(message.key)) {
           behind.add(later.sequence);
           move(later, State.HELD, NEVER);
@@ -485,7 +548,7 @@ final class Cursor extends Timed {
                   group.publicName(),
                   message.attempts,
                   reason)
-              .onto(DeadLetterRouter.asPublished(turn, entry.message()));
+              .onto(DeadLetterRouter.asPublished(turn, entry.encoded()).decode());
       if (!router.store(target.get(), letter)) {
         if (turn.upgraded) {
           // An attempt beyond the last one tells the bus to log the remedy.
@@ -509,7 +572,7 @@ final class Cursor extends Timed {
 
   /** The sessions that have promised to extend deliveries which will have timed out by then. */
   List<BrokerSession> silentBy(long millis) {
-    return unsettled.values().stream()
+    return unsettled().values().stream()
         .filter(message -> message.state == State.IN_FLIGHT && message.atMillis <= millis)
         .map(message -> message.holder)
         // A bus of 0.3.0 renews nothing in a partition that it has lost.
@@ -520,6 +583,9 @@ final class Cursor extends Timed {
 
   /** Deliveries that took too long fail; delays that are over end. */
   void timePassed() {
+    while (runs.first() != null && runs.first().atMillis <= turn.nowMillis) {
+      runs.first().spread();
+    }
     SortedSet<BrokerSubscription> stalled = new TreeSet<>();
     for (Unsettled message : deadlines.takeDue(turn.nowMillis)) {
       if (message.state == State.DELAYED) {
@@ -540,7 +606,7 @@ final class Cursor extends Timed {
       owner.starving.remove(this);
     }
     if (owner != null && !turn.upgraded) {
-      unsettled.values().stream().filter(m -> m.state == State.IN_FLIGHT).forEach(back::add);
+      unsettled().values().stream().filter(m -> m.state == State.IN_FLIGHT).forEach(back::add);
       back.forEach(message -> move(message, State.READY, NEVER));
     }
     if (owner != null && !givenUp.isEmpty()) {
@@ -576,7 +642,7 @@ final class Cursor extends Timed {
   void handOver(boolean leaverFailed) {
     List<Unsettled> lost = new ArrayList<>();
     Set<String> busyKeys = new TreeSet<>();
-    for (Unsettled message : unsettled.values()) {
+    for (Unsettled message : unsettled().values()) {
       if (isWithFormerOwner(message)) {
         BrokerSubscription holder = message.holder;
         boolean hasLeft = !group.members.contains(holder);
@@ -606,7 +672,7 @@ final class Cursor extends Timed {
   /** Continues at {@code sequence}, and forgets all open deliveries. */
   void seek(long sequence) {
     held.clear();
-    List<Unsettled> open = new ArrayList<>(unsettled.values());
+    List<Unsettled> open = new ArrayList<>(unsettled().values());
     open.forEach(this::settle);
     next = sequence;
     turn.markDirty(this);

@@ -23,7 +23,9 @@ import java.util.TreeMap;
  */
 final class DeadLetterRouter {
   private static final String PREFIX = "quorate-dead-letter-";
-  private static final String ADDRESSEE = PREFIX + "requeued-for";
+
+  /** The header with the group of a requeued message. */
+  static final String ADDRESSEE = PREFIX + "requeued-for";
 
   private final Turn turn;
 
@@ -106,19 +108,21 @@ final class DeadLetterRouter {
   }
 
   /** Returns whether {@code message} was requeued for another group than that of {@code cursor}. */
-  static boolean isForOthers(Cursor cursor, Message message) {
-    String addressee = cursor.topic.turn.upgraded ? message.headers().get(ADDRESSEE) : null;
-    return addressee != null && !addressee.equals(cursor.group.publicName());
+  static boolean isForOthers(Cursor cursor, EncodedMessage message) {
+    return cursor.topic.turn.upgraded
+        && message.isRequeued
+        && !message.decode().headers().get(ADDRESSEE).equals(cursor.group.publicName());
   }
 
   /** Returns {@code message} without the header of a requeued message. */
-  static Message asPublished(Turn turn, Message message) {
-    if (!turn.upgraded || !message.headers().containsKey(ADDRESSEE)) {
+  static EncodedMessage asPublished(Turn turn, EncodedMessage message) {
+    if (!turn.upgraded || !message.isRequeued) {
       return message;
     }
-    Map<String, String> headers = new TreeMap<>(message.headers());
+    Message requeued = message.decode();
+    Map<String, String> headers = new TreeMap<>(requeued.headers());
     headers.remove(ADDRESSEE);
-    return with(headers, message);
+    return EncodedMessage.of(with(headers, requeued));
   }
 
   private static Message with(Map<String, String> headers, Message message) {

@@ -54,12 +54,12 @@ final class ExtraCredits {
 
   boolean isPaused(BrokerSubscription owner) {
     return largeTag != 0
-        && owner.outstanding.size() >= owner.wish.credits()
-        && owner.outstanding.get(largeTag) != null;
+        && owner.outstandingCount() >= owner.wish.credits()
+        && owner.isOutstanding(largeTag);
   }
 
   void handedOut(BrokerSubscription owner, long tag, long messageBytes) {
-    if (messageBytes * Math.max(owner.wish.credits(), owner.outstanding.size()) > bytes) {
+    if (messageBytes * Math.max(owner.wish.credits(), owner.outstandingCount()) > bytes) {
       largeTag = tag;
     }
   }

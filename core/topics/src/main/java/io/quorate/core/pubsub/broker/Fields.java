@@ -37,6 +37,9 @@ public final class Fields {
   /** UTF-8 takes at most three bytes for each character of a string. */
   private static final int MAX_NAME_BYTES = 3 * 200;
 
+  /** More than a message may have when it is published, since a dead letter adds its reason. */
+  private static final int MAX_STORED_HEADERS = 3 * BrokerLimits.MAX_HEADERS;
+
   private Fields() {}
 
   /** Calls {@code make} on bytes from outside; reports values that it refuses as malformed. */
@@ -58,6 +61,31 @@ public final class Fields {
 
   public static String name(ByteReader in) {
     return in.text(MAX_NAME_BYTES, "name");
+  }
+
+  /** The key of a message; empty if it has none. */
+  public static String key(ByteReader in) {
+    if (in.remaining() > 0 && in.array()[in.position()] == 0) {
+      in.skip(1);
+      return "";
+    }
+    return in.text(3 * BrokerLimits.MAX_KEY_LENGTH, "key");
+  }
+
+  public static int headerCount(ByteReader in) {
+    int count = in.count(2, "headers");
+    if (count > MAX_STORED_HEADERS) {
+      throw in.malformed(count + " headers");
+    }
+    return count;
+  }
+
+  public static String headerName(ByteReader in) {
+    return in.text(3 * BrokerLimits.MAX_HEADER_LENGTH, "header name");
+  }
+
+  public static String headerValue(ByteReader in) {
+    return in.text(BrokerLimits.MAX_HEADER_BYTES, "header");
   }
 
   public static void write(ByteWriter out, Optional<ProducerSequence> producer) {

@@ -44,13 +44,10 @@ public final class FrozenBrokerState {
   private static final int HEADER_BYTES = 8;
   private static final int READ_STEP = 1 << 20;
 
-  private final BrokerMessageAccess messages;
   private final byte[] state;
   private final List<List<PartitionLog.Slice>> logs;
 
-  private FrozenBrokerState(
-      BrokerMessageAccess messages, byte[] state, List<List<PartitionLog.Slice>> logs) {
-    this.messages = messages;
+  private FrozenBrokerState(byte[] state, List<List<PartitionLog.Slice>> logs) {
     this.state = state;
     this.logs = logs;
   }
@@ -78,7 +75,7 @@ public final class FrozenBrokerState {
         logs.add(topic.waiting.capture());
       }
     }
-    return new FrozenBrokerState(turn.messages, out.toByteArray(), logs);
+    return new FrozenBrokerState(out.toByteArray(), logs);
   }
 
   public void writeTo(OutputStream out) throws IOException {
@@ -104,7 +101,7 @@ public final class FrozenBrokerState {
   private void writeLog(OutputStream out, List<PartitionLog.Slice> slices) throws IOException {
     ByteWriter block = new ByteWriter(BLOCK_BYTES + (1 << 12));
     for (PartitionLog.Slice slice : slices) {
-      PartitionEntry[] entries = slice.entries();
+      EntryBlock entries = slice.entries();
       if (entries == null) {
         ByteWriter reference = new ByteWriter().bytes(slice.description());
         if (slice.block().refer(reference)) {
@@ -119,13 +116,13 @@ public final class FrozenBrokerState {
           writeBlock(out, bytes, bytes.length);
           continue;
         }
-        entries = MessageMemory.read(bytes, slice.to(), messages);
+        entries = EntryBlock.read(bytes, slice.to());
       }
       for (int i = slice.from(); i < slice.to(); i++) {
         if (slice.without().get(i)) {
           continue;
         }
-        entries[i].write(block, messages);
+        entries.write(block, i);
         if (block.size() >= BLOCK_BYTES) {
           flush(out, block);
         }
@@ -196,7 +193,7 @@ public final class FrozenBrokerState {
         continue;
       }
       while (reader.remaining() > 0) {
-        PartitionEntry entry = PartitionEntry.read(reader, turn.messages);
+        PartitionEntry entry = PartitionEntry.read(reader);
         checkOrder(reader, entry.sequence(), next, end);
         log.append(entry);
         next = log.end();
@@ -223,7 +220,7 @@ public final class FrozenBrokerState {
         continue;
       }
       while (reader.remaining() > 0) {
-        waiting.restore(PartitionEntry.read(reader, turn.messages));
+        waiting.restore(PartitionEntry.read(reader));
       }
       turn.memory.makeRoom(turn.nowMillis);
     }

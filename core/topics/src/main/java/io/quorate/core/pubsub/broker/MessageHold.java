@@ -23,6 +23,9 @@ import java.util.function.Supplier;
 final class MessageHold implements BrokerCore.Hold {
   private static final long NOTHING = Long.MAX_VALUE;
 
+  /** The heap of a held entry, without the bytes of its message. */
+  private static final int ENTRY_BYTES = 120;
+
   private final Supplier<Turn> present;
   private final Turn turn;
   private final long maxBytes;
@@ -42,6 +45,10 @@ final class MessageHold implements BrokerCore.Hold {
         partitions.put(log, new Held(topic, log, firstUnsettled(topic, i)));
       }
     }
+  }
+
+  private static long heapBytesOf(PartitionEntry entry) {
+    return ENTRY_BYTES + entry.encoded().length + entry.key().length();
   }
 
   private static boolean isLossless(BrokerTopic topic) {
@@ -109,7 +116,7 @@ final class MessageHold implements BrokerCore.Hold {
       synchronized (MessageHold.this) {
         if (entry.sequence() >= keptFrom) {
           dropped.add(entry);
-          bytes += PartitionChunk.heapBytes(entry);
+          bytes += heapBytesOf(entry);
           if (bytes > maxBytes) {
             overflowed = true;
             close();
@@ -121,7 +128,7 @@ final class MessageHold implements BrokerCore.Hold {
     void keepFrom(long sequence) {
       keptFrom = sequence;
       while (!dropped.isEmpty() && dropped.peek().sequence() < sequence) {
-        bytes -= PartitionChunk.heapBytes(dropped.remove());
+        bytes -= heapBytesOf(dropped.remove());
       }
     }
 
@@ -146,7 +153,7 @@ final class MessageHold implements BrokerCore.Hold {
       List<BrokerCore.Item> page = new ArrayList<>();
       long sum = 0;
       for (PartitionEntry entry : dropped) {
-        sum += PartitionChunk.heapBytes(entry);
+        sum += heapBytesOf(entry);
         if (sum > pageBytes && !page.isEmpty()) {
           break;
         }

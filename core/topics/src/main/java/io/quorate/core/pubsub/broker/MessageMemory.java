@@ -1,7 +1,6 @@
 package io.quorate.core.pubsub.broker;
 
 import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -44,7 +43,6 @@ final class MessageMemory {
   private static final int MIN_LOADED_BYTES = 1 << 20;
   private static final long RETRY_MILLIS = 1_000;
 
-  private final BrokerMessageAccess messages;
   private final Optional<BrokerHistory> history;
   private final LongSupplier limitBytes;
 
@@ -64,18 +62,14 @@ final class MessageMemory {
   private long checkedAtBytes;
 
   /** The entries of loaded chunks, the least recently read first. */
-  private final Map<PartitionChunk, PartitionEntry[]> loaded = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<PartitionChunk, EntryBlock> loaded = new LinkedHashMap<>(16, 0.75f, true);
 
   private long loadedBytes;
 
   /** The time of the next attempt to move chunks, after one that freed too little. */
   private long retryAtMillis;
 
-  private final ByteWriter buffer = new ByteWriter();
-
-  MessageMemory(
-      BrokerMessageAccess messages, Optional<BrokerHistory> history, LongSupplier limitBytes) {
-    this.messages = messages;
+  MessageMemory(Optional<BrokerHistory> history, LongSupplier limitBytes) {
     this.history = history;
     this.limitBytes = limitBytes;
   }
@@ -88,11 +82,6 @@ final class MessageMemory {
   /** The size of the chunks in the heap that can be moved out. */
   long movableBytes() {
     return movableBytes;
-  }
-
-  /** Returns whether chunks of this log may be moved out of the heap. */
-  boolean mayMove(PartitionLog log) {
-    return history.isPresent() && !log.isCompacted();
   }
 
   /**
@@ -147,27 +136,27 @@ final class MessageMemory {
     }
   }
 
-  /** Removes the first entry of {@code chunk}, which is in a block. */
+  /** Removes the first entry of {@code chunk}. Its memory is freed with the whole chunk. */
   void removeFirst(PartitionChunk chunk) {
     if (chunk.outline != null) {
       chunk.outline.removeFirst(chunk);
       return;
     }
-    PartitionEntry[] entries = entriesOf(chunk);
-    PartitionEntry next = entries[Math.min(chunk.from + 1, chunk.to - 1)];
-    chunk.removeFirst(entries[chunk.from].message().sizeBytes(), next.timestampMillis());
+    EntryBlock entries = entriesOf(chunk);
+    int next = Math.min(chunk.from + 1, chunk.to - 1);
+    chunk.removeFirst(entries.sizeBytes(chunk.from), entries.timestampMillis(next));
   }
 
   /** Returns the entries of {@code chunk}, loaded if they were moved out of the heap. */
-  PartitionEntry[] entriesOf(PartitionChunk chunk) {
+  EntryBlock entriesOf(PartitionChunk chunk) {
     if (chunk.isInHeap()) {
       return chunk.entries;
     }
-    PartitionEntry[] known = loaded.get(chunk);
+    EntryBlock known = loaded.get(chunk);
     if (known != null) {
       return known;
     }
-    PartitionEntry[] read = read(chunk.block.read(), chunk.to, messages);
+    EntryBlock read = EntryBlock.read(chunk.block.read(), chunk.to);
     loaded.put(chunk, read);
     loadedBytes += chunk.heapBytes;
     Iterator<PartitionChunk> oldest = loaded.keySet().iterator();
@@ -177,16 +166,6 @@ final class MessageMemory {
       oldest.remove();
     }
     return read;
-  }
-
-  static PartitionEntry[] read(byte[] block, int count, BrokerMessageAccess messages) {
-    ByteReader in = new ByteReader(block);
-    PartitionEntry[] entries = new PartitionEntry[count];
-    for (int i = 0; i < count; i++) {
-      entries[i] = PartitionEntry.read(in, messages);
-    }
-    in.expectEnd();
-    return entries;
   }
 
   private void unload(PartitionChunk chunk) {
@@ -242,11 +221,8 @@ final class MessageMemory {
   }
 
   private Optional<BrokerHistory.Block> write(PartitionChunk chunk) {
-    buffer.clear();
-    for (int i = chunk.from; i < chunk.to; i++) {
-      chunk.entries[i].write(buffer, messages);
-    }
-    return history.get().write(buffer.array(), buffer.size());
+    EntryBlock entries = chunk.from == 0 ? chunk.entries : chunk.entries.copy(chunk.from, chunk.to);
+    return history.get().write(entries.array(), entries.length());
   }
 
   void close() {

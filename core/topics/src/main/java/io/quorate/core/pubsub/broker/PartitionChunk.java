@@ -3,7 +3,6 @@ package io.quorate.core.pubsub.broker;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
-import java.util.Arrays;
 
 /**
  * Consecutive entries of a partition, sorted by sequence: in the heap, or in a block of the {@link
@@ -12,19 +11,14 @@ import java.util.Arrays;
 final class PartitionChunk {
   static final int MAX_ENTRIES = 256;
 
-  /** The size from which on a movable chunk accepts no more entries. */
+  /** The size from which on a chunk accepts no more entries. */
   static final int MAX_BYTES = 64 << 10;
 
-  /** The memory of an entry with its message, without the characters and bytes of the message. */
-  private static final int ENTRY_BYTES = 120;
-
-  private static final int KEY_BYTES = 48;
-  private static final int HEADER_BYTES = 160;
-  private static final int EMPTY_BYTES = 200;
-  private static final int FIRST_ENTRIES = 8;
+  /** The heap of a chunk and of its place in a log, without its entries. */
+  private static final int EMPTY_BYTES = 160;
 
   /** Null while the entries are in {@link #block}. */
-  PartitionEntry[] entries = new PartitionEntry[FIRST_ENTRIES];
+  EntryBlock entries;
 
   /** Null while the entries are in the heap. */
   BrokerHistory.Block block;
@@ -36,14 +30,14 @@ final class PartitionChunk {
 
   int to;
 
-  /** True if a capture shares the array. */
-  boolean shared;
-
   /** True while {@link MessageMemory} lists it as movable. */
   boolean movable;
 
-  /** The heap used by the entries, or the heap that they used before they were moved out. */
-  long heapBytes = EMPTY_BYTES;
+  /**
+   * The heap used by the entries, or the heap that they used before they were moved out. Entries
+   * before {@link #from} still count.
+   */
+  long heapBytes;
 
   /** The size of the messages. */
   long messageBytes;
@@ -68,12 +62,34 @@ final class PartitionChunk {
   /** The age of the partition's oldest chunk at that moment, in the same unit. */
   long lifetimeBytes;
 
-  static long heapBytes(PartitionEntry entry) {
-    int headers = entry.message().headers().size();
-    return ENTRY_BYTES
-        + entry.message().sizeBytes()
-        + (entry.key().isEmpty() ? 0 : KEY_BYTES)
-        + (headers == 0 ? 0 : HEADER_BYTES * (headers + 1L));
+  /** Creates an empty chunk in the heap. */
+  PartitionChunk() {
+    this(new EntryBlock(0, 0));
+  }
+
+  /** Creates a chunk with all of {@code entries}. */
+  PartitionChunk(EntryBlock entries) {
+    replace(entries);
+  }
+
+  /** Creates the next chunk of a log. If this one is full, the next is likely to be as large. */
+  PartitionChunk successor() {
+    if (!isInHeap() || !isFull() || entries.length() > 2 * MAX_BYTES) {
+      return new PartitionChunk();
+    }
+    // The spare room saves a copy if the next messages are slightly longer.
+    return new PartitionChunk(new EntryBlock(to, entries.length() + entries.length() / 32));
+  }
+
+  private void replace(EntryBlock replacement) {
+    entries = replacement;
+    from = 0;
+    to = replacement.count();
+    heapBytes = EMPTY_BYTES + replacement.heapBytes();
+    messageBytes = 0;
+    for (int i = 0; i < to; i++) {
+      messageBytes += replacement.sizeBytes(i);
+    }
   }
 
   boolean isInHeap() {
@@ -84,9 +100,9 @@ final class PartitionChunk {
     return from == to;
   }
 
-  /** Returns whether a movable chunk accepts no more entries. */
+  /** Returns whether a chunk in the heap accepts no more entries. */
   boolean isFull() {
-    return to == MAX_ENTRIES || heapBytes >= MAX_BYTES;
+    return to == MAX_ENTRIES || entries.length() >= MAX_BYTES;
   }
 
   int count() {
@@ -94,21 +110,21 @@ final class PartitionChunk {
   }
 
   long firstSequence() {
-    return isInHeap() ? entries[from].sequence() : firstOfBlock + from;
+    return isInHeap() ? entries.sequence(from) : firstOfBlock + from;
   }
 
   long lastSequence() {
-    return isInHeap() ? entries[to - 1].sequence() : firstOfBlock + to - 1;
+    return isInHeap() ? entries.sequence(to - 1) : firstOfBlock + to - 1;
   }
 
   /** The time at which the first entry was stored. */
   long firstMillis() {
-    return isInHeap() ? entries[from].timestampMillis() : firstMillis;
+    return isInHeap() ? entries.timestampMillis(from) : firstMillis;
   }
 
   /** The time at which the last entry was stored. */
   long lastMillis() {
-    return isInHeap() ? entries[to - 1].timestampMillis() : lastMillis;
+    return isInHeap() ? entries.timestampMillis(to - 1) : lastMillis;
   }
 
   /** Returns whether {@code sequence} is between the first and the last entry, inclusive. */
@@ -118,7 +134,7 @@ final class PartitionChunk {
 
   /** Returns whether there is an entry with {@code sequence}. */
   boolean has(long sequence) {
-    return spans(sequence) && (!isInHeap() || entries[indexOf(sequence)].sequence() == sequence);
+    return spans(sequence) && (!isInHeap() || entries.sequence(indexOf(sequence)) == sequence);
   }
 
   /** The index of the first entry with a sequence of at least {@code sequence}. */
@@ -128,14 +144,14 @@ final class PartitionChunk {
     if (!isInHeap()) {
       return (int) Math.max(from, Math.min(to, guess));
     }
-    if (guess >= from && guess < to && entries[(int) guess].sequence() == sequence) {
+    if (guess >= from && guess < to && entries.sequence((int) guess) == sequence) {
       return (int) guess;
     }
     int low = from;
     int high = to;
     while (low < high) {
       int middle = (low + high) >>> 1;
-      if (entries[middle].sequence() < sequence) {
+      if (entries.sequence(middle) < sequence) {
         low = middle + 1;
       } else {
         high = middle;
@@ -144,33 +160,26 @@ final class PartitionChunk {
     return low;
   }
 
-  void append(PartitionEntry entry) {
-    if (to == entries.length) {
-      entries = Arrays.copyOf(entries, Math.min(MAX_ENTRIES, 4 * to));
-      shared = false;
-    }
-    entries[to++] = entry;
-    heapBytes += heapBytes(entry);
-    messageBytes += entry.message().sizeBytes();
+  /** Appends {@code entry}; returns the growth of {@link #heapBytes}. */
+  long append(PartitionEntry entry) {
+    long beforeBytes = heapBytes;
+    entries.append(entry);
+    to++;
+    heapBytes = EMPTY_BYTES + entries.heapBytes();
+    messageBytes += entry.sizeBytes();
+    return heapBytes - beforeBytes;
   }
 
-  /** Removes the entry at {@code index} from the heap. */
+  /** Removes the entry at {@code index} from the heap, by copying all others. */
   void remove(int index) {
-    if (shared) {
-      entries = entries.clone();
-      shared = false;
-    }
-    heapBytes -= heapBytes(entries[index]);
-    messageBytes -= entries[index].message().sizeBytes();
-    if (index == from) {
-      entries[from++] = null;
-      return;
-    }
-    System.arraycopy(entries, index + 1, entries, index, to - index - 1);
-    entries[--to] = null;
+    int length = entries.length(from, index) + entries.length(index + 1, to);
+    replace(
+        new EntryBlock(count() - 1, length)
+            .append(entries, from, index)
+            .append(entries, index + 1, to));
   }
 
-  /** Removes the first entry of a block; {@code nextMillis} is the time of the next entry. */
+  /** Removes the first entry; {@code nextMillis} is the time of the next entry. */
   void removeFirst(long sizeBytes, long nextMillis) {
     messageBytes -= sizeBytes;
     from++;
@@ -221,7 +230,6 @@ final class PartitionChunk {
     to -= from;
     from = 0;
     entries = null;
-    shared = false;
     block = written;
   }
 }

@@ -8,37 +8,48 @@ import io.quorate.core.pubsub.ReplyTo;
 /**
  * A stored message. Immutable.
  *
+ * <pre>
+ * varint sequence | varint timestampMillis | Message | bool replyTo? | [ReplyTo]
+ * </pre>
+ *
  * @param timestampMillis the time at which the broker stored it; never decreases
  * @param replyTo the address for an answer; null if none is wanted
  */
-record PartitionEntry(long sequence, long timestampMillis, Message message, ReplyTo replyTo) {
+record PartitionEntry(
+    long sequence, long timestampMillis, EncodedMessage encoded, ReplyTo replyTo) {
+  private static final byte[] NO_REPLY = {0};
+
+  /** Decodes the message. */
+  Message message() {
+    return encoded.decode();
+  }
+
   /** The key that determines the order; empty if there is none. */
   String key() {
-    return keyOf(message);
+    return encoded.key();
+  }
+
+  int sizeBytes() {
+    return encoded.sizeBytes();
   }
 
   static String keyOf(Message message) {
     return message.key().orElse("");
   }
 
-  /**
-   *
-   *
-   * <pre>
-   * varint sequence | varint timestampMillis | Message | bool replyTo? | [ReplyTo]
-   * </pre>
-   */
-  void write(ByteWriter out, BrokerMessageAccess messages) {
-    out.varint(sequence).varint(timestampMillis);
-    messages.write(out, message);
-    out.bool(replyTo != null);
-    if (replyTo != null) {
-      Fields.write(out, replyTo);
+  /** The bytes that follow the message, which must not be changed. */
+  byte[] ending() {
+    if (replyTo == null) {
+      return NO_REPLY;
     }
+    ByteWriter out = new ByteWriter().bool(true);
+    Fields.write(out, replyTo);
+    return out.finish();
   }
 
-  static PartitionEntry read(ByteReader in, BrokerMessageAccess messages) {
+  /** Reads an entry whose message stays in the array of {@code in}. */
+  static PartitionEntry read(ByteReader in) {
     return new PartitionEntry(
-        in.varint(), in.varint(), messages.read(in), in.bool() ? Fields.replyTo(in) : null);
+        in.varint(), in.varint(), EncodedMessage.read(in), in.bool() ? Fields.replyTo(in) : null);
   }
 }

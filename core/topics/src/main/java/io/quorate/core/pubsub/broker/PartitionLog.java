@@ -1,6 +1,5 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -13,18 +12,27 @@ import java.util.function.Supplier;
 
 /**
  * The messages of one partition, in chunks: reading, appending and dropping the oldest cost O(log
- * chunks). A capture costs O(chunks), because it shares the arrays: an append writes after the
- * captured entries, and any other change copies the array first.
+ * chunks). A capture costs O(chunks), because it shares the entries: an append writes after the
+ * captured ones, and the removal of an entry from a compacted log copies its chunk.
  */
 final class PartitionLog {
+  /** Chunks of a compacted log are small, since each replaced value copies one. */
+  private static final int COMPACTED_CHUNK_BYTES = 4 << 10;
+
+  /** The heap of an entry in {@link #newest}, without its key. */
+  private static final int NEWEST_BYTES = 64;
+
+  /** The entries {@code [from, to)} of one chunk. */
+  record Span(EntryBlock entries, int from, int to) {}
+
   /**
-   * Part of a captured log: entries {@code [from, to)} of an array, or of a block.
+   * Part of a captured log: entries {@code [from, to)} in the heap, or of a block.
    *
    * @param without indexes of entries that are gone
-   * @param description of a block, to which a snapshot may refer; null for an array
+   * @param description of a block, to which a snapshot may refer; null for entries in the heap
    */
   record Slice(
-      PartitionEntry[] entries,
+      EntryBlock entries,
       BrokerHistory.Pinned block,
       int from,
       int to,
@@ -39,8 +47,7 @@ final class PartitionLog {
       if (!chunk.isInHeap()) {
         return new Slice(null, chunk.block.pin(), chunk.from, chunk.to, without, description.get());
       }
-      chunk.shared = true;
-      return new Slice(chunk.entries, null, chunk.from, chunk.to, without, null);
+      return new Slice(chunk.entries.view(), null, chunk.from, chunk.to, without, null);
     }
   }
 
@@ -107,23 +114,24 @@ final class PartitionLog {
   /** Appends an entry with a sequence of at least {@link #end}. */
   void append(PartitionEntry entry) {
     if (last == null || !lastTakes(entry)) {
-      chunks.put(entry.sequence(), new PartitionChunk());
+      boolean isSmall = last == null || compacted;
+      chunks.put(entry.sequence(), isSmall ? new PartitionChunk() : last.successor());
       findEnds();
       memory.changed(!compacted, last, last.heapBytes);
       last.ofPartition = true;
       last.lifetimeBytes = last.begunAtBytes - oldest.begunAtBytes;
     }
-    last.append(entry);
-    memory.changed(!compacted, last, PartitionChunk.heapBytes(entry));
+    memory.changed(!compacted, last, last.append(entry));
     end = entry.sequence() + 1;
     count++;
-    bytes += entry.message().sizeBytes();
+    bytes += entry.sizeBytes();
     if (compacted) {
+      memory.changedIndex(NEWEST_BYTES);
       Long former = newest.put(entry.key(), entry.sequence());
       if (former != null) {
         remove(former);
       }
-      if (!entry.message().payload().hasRemaining()) {
+      if (entry.encoded().isTombstone()) {
         tombstones.add(entry.sequence());
       }
     }
@@ -145,20 +153,23 @@ final class PartitionLog {
   }
 
   private boolean lastTakes(PartitionEntry entry) {
-    if (!last.isInHeap() || last.to == PartitionChunk.MAX_ENTRIES) {
+    // A chunk that has lost entries must end, or it would keep their memory for long.
+    if (!last.isInHeap() || last.isFull() || last.from > 0) {
       return false;
     }
-    return !memory.mayMove(this) || (!last.isFull() && last.lastSequence() + 1 == entry.sequence());
+    return compacted
+        ? last.entries.length() + entry.sizeBytes() <= COMPACTED_CHUNK_BYTES
+        : last.lastSequence() + 1 == entry.sequence();
   }
 
-  private PartitionEntry entryAt(PartitionChunk chunk, int index) {
-    return memory.entriesOf(chunk)[index];
+  private Span spanOf(PartitionChunk chunk, int index) {
+    return new Span(memory.entriesOf(chunk), index, chunk.to);
   }
 
-  /** The first entry from {@code sequence} on; null if there is none. */
-  PartitionEntry atOrAfter(long sequence) {
+  /** The first entries from {@code sequence} on; null if there are none. */
+  Span spanFrom(long sequence) {
     if (lastRead.spans(sequence)) {
-      return entryAt(lastRead, lastRead.indexOf(sequence));
+      return spanOf(lastRead, lastRead.indexOf(sequence));
     }
     var floor = chunks.floorEntry(sequence);
     if (floor != null) {
@@ -166,11 +177,17 @@ final class PartitionLog {
       int index = chunk.indexOf(sequence);
       if (index < chunk.to) {
         lastRead = chunk;
-        return entryAt(chunk, index);
+        return spanOf(chunk, index);
       }
     }
     var higher = chunks.higherEntry(sequence);
-    return higher == null ? null : entryAt(higher.getValue(), higher.getValue().from);
+    return higher == null ? null : spanOf(higher.getValue(), higher.getValue().from);
+  }
+
+  /** The first entry from {@code sequence} on; null if there is none. */
+  PartitionEntry atOrAfter(long sequence) {
+    Span span = spanFrom(sequence);
+    return span == null ? null : span.entries().entry(span.from());
   }
 
   /** The number of entries from {@code sequence} on. Costs O(chunks). */
@@ -219,9 +236,10 @@ final class PartitionLog {
   long since(long millis) {
     for (PartitionChunk chunk : chunks.values()) {
       if (chunk.lastMillis() >= millis) {
+        EntryBlock entries = memory.entriesOf(chunk);
         for (int i = chunk.from; i < chunk.to; i++) {
-          if (entryAt(chunk, i).timestampMillis() >= millis) {
-            return entryAt(chunk, i).sequence();
+          if (entries.timestampMillis(i) >= millis) {
+            return entries.sequence(i);
           }
         }
       }
@@ -233,22 +251,22 @@ final class PartitionLog {
   void dropOldest() {
     if (!holds.isEmpty()) {
       holds.removeIf(MessageHold.Held::isClosed);
-      holds.forEach(hold -> hold.keep(entryAt(oldest, oldest.from)));
-    }
-    if (oldest.isInHeap()) {
-      PartitionEntry entry = oldest.entries[oldest.from];
-      forget(entry);
-      remove(oldest, oldest.from);
-      start = entry.sequence() + 1;
-      return;
+      holds.forEach(hold -> hold.keep(memory.entriesOf(oldest).entry(oldest.from)));
     }
     start = oldest.firstSequence() + 1;
+    if (compacted) {
+      forget(oldest.entries.entry(oldest.from));
+      remove(oldest, oldest.from);
+      return;
+    }
     long beforeBytes = oldest.messageBytes;
     memory.removeFirst(oldest);
     count--;
     bytes -= beforeBytes - oldest.messageBytes;
     if (oldest.isEmpty()) {
       memory.forget(oldest);
+      // The last read must not keep the bytes of a chunk that is gone.
+      lastRead = lastRead == oldest ? new PartitionChunk() : lastRead;
       chunks.pollFirstEntry();
       findEnds();
     }
@@ -266,16 +284,14 @@ final class PartitionLog {
     remove(tombstone.sequence());
   }
 
-  /** Returns whether an entry of {@code key} would replace another. */
-  PartitionEntry replacedBy(Message message) {
-    Long former = compacted ? newest.get(PartitionEntry.keyOf(message)) : null;
+  /** The entry that a new one with {@code key} would replace; null if there is none. */
+  PartitionEntry replacedBy(String key) {
+    Long former = compacted ? newest.get(key) : null;
     return former == null ? null : get(former);
   }
 
   private void forget(PartitionEntry entry) {
-    if (compacted) {
-      newest.remove(entry.key(), entry.sequence());
-    }
+    newest.remove(entry.key(), entry.sequence());
   }
 
   private void remove(long sequence) {
@@ -283,13 +299,15 @@ final class PartitionLog {
     remove(chunk, chunk.indexOf(sequence));
   }
 
+  /** Removes an entry of a compacted log. */
   private void remove(PartitionChunk chunk, int index) {
-    PartitionEntry entry = chunk.entries[index];
-    long sequence = entry.sequence();
-    chunk.remove(index);
-    memory.changed(!compacted, chunk, -PartitionChunk.heapBytes(entry));
+    long sequence = chunk.entries.sequence(index);
+    long beforeBytes = chunk.heapBytes;
     count--;
-    bytes -= entry.message().sizeBytes();
+    bytes -= chunk.entries.sizeBytes(index);
+    chunk.remove(index);
+    memory.changed(false, chunk, chunk.heapBytes - beforeBytes);
+    memory.changedIndex(-NEWEST_BYTES);
     if (!tombstones.isEmpty()) {
       tombstones.remove(sequence);
     }
@@ -297,25 +315,29 @@ final class PartitionLog {
       memory.forget(chunk);
       chunks.remove(chunks.floorKey(sequence));
       findEnds();
-    } else if (compacted && chunk.count() <= PartitionChunk.MAX_ENTRIES / 4) {
+    } else if (isSparse(chunk)) {
       mergeIntoFormer(chunks.floorKey(sequence), chunk);
     }
+  }
+
+  private static boolean isSparse(PartitionChunk chunk) {
+    return chunk.count() <= PartitionChunk.MAX_ENTRIES / 4
+        && chunk.entries.length() <= COMPACTED_CHUNK_BYTES / 4;
   }
 
   /** Keeps sparse chunks of a compacted log from adding up. */
   private void mergeIntoFormer(long key, PartitionChunk chunk) {
     var former = chunks.lowerEntry(key);
-    if (former == null || former.getValue().count() > PartitionChunk.MAX_ENTRIES / 4) {
+    if (former == null || !isSparse(former.getValue())) {
       return;
     }
-    PartitionChunk merged = new PartitionChunk();
+    EntryBlock entries = new EntryBlock(0, 0);
     for (PartitionChunk each : List.of(former.getValue(), chunk)) {
-      for (int i = each.from; i < each.to; i++) {
-        merged.append(each.entries[i]);
-      }
+      entries.append(each.entries, each.from, each.to);
       memory.forget(each);
     }
-    memory.changed(!compacted, merged, merged.heapBytes);
+    PartitionChunk merged = new PartitionChunk(entries);
+    memory.changed(false, merged, merged.heapBytes);
     chunks.remove(key);
     chunks.put(former.getKey(), merged);
     findEnds();
@@ -324,6 +346,7 @@ final class PartitionLog {
 
   /** Removes all entries. */
   void clear() {
+    memory.changedIndex(compacted ? -NEWEST_BYTES * (long) count : 0);
     chunks.values().forEach(memory::forget);
     chunks.clear();
     findEnds();

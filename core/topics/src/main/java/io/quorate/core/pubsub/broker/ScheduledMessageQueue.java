@@ -2,7 +2,6 @@ package io.quorate.core.pubsub.broker;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.pubsub.Message;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -106,7 +105,7 @@ final class ScheduledMessageQueue extends Timed {
   }
 
   /** Stores {@code message} until {@code atMillis}; returns its number. */
-  long add(long atMillis, Message message) {
+  long add(long atMillis, EncodedMessage message) {
     restore(new PartitionEntry(next, atMillis, message, null));
     return next - 1;
   }
@@ -114,16 +113,12 @@ final class ScheduledMessageQueue extends Timed {
   /** Restores an entry with a number of at least {@link #next}. */
   void restore(PartitionEntry entry) {
     Shelf last = shelves.isEmpty() ? null : shelves.lastEntry().getValue();
-    if (last == null
-        || !last.chunk.isInHeap()
-        || last.chunk.to == PartitionChunk.MAX_ENTRIES
-        || last.chunk.heapBytes >= PartitionChunk.MAX_BYTES) {
+    if (last == null || !last.chunk.isInHeap() || last.chunk.isFull()) {
       last = new Shelf(new PartitionChunk());
       shelves.put(entry.sequence(), last);
       memory.changed(true, last.chunk, last.chunk.heapBytes);
     }
-    last.chunk.append(entry);
-    memory.changed(true, last.chunk, PartitionChunk.heapBytes(entry));
+    memory.changed(true, last.chunk, last.chunk.append(entry));
     enqueue(entry);
   }
 
@@ -136,11 +131,11 @@ final class ScheduledMessageQueue extends Timed {
     Shelf shelf = new Shelf(memory.readChunk(in));
     shelf.gone.or(gone);
     memory.restored();
-    PartitionEntry[] entries = memory.entriesOf(shelf.chunk);
-    shelves.put(entries[shelf.chunk.from].sequence(), shelf);
+    EntryBlock entries = memory.entriesOf(shelf.chunk);
+    shelves.put(entries.sequence(shelf.chunk.from), shelf);
     for (int i = shelf.chunk.from; i < shelf.chunk.to; i++) {
       if (!gone.get(i)) {
-        enqueue(entries[i]);
+        enqueue(entries.entry(i));
       }
     }
   }
@@ -149,10 +144,10 @@ final class ScheduledMessageQueue extends Timed {
   PartitionEntry atOrAfter(long from) {
     for (Shelf shelf :
         shelves.tailMap(Objects.requireNonNullElse(shelves.floorKey(from), 0L)).values()) {
-      PartitionEntry[] entries = memory.entriesOf(shelf.chunk);
+      EntryBlock entries = memory.entriesOf(shelf.chunk);
       for (int i = shelf.chunk.from; i < shelf.chunk.to; i++) {
-        if (!shelf.gone.get(i) && entries[i].sequence() >= from) {
-          return entries[i];
+        if (!shelf.gone.get(i) && entries.sequence(i) >= from) {
+          return entries.entry(i);
         }
       }
     }
@@ -176,7 +171,7 @@ final class ScheduledMessageQueue extends Timed {
   }
 
   private int queueOf(PartitionEntry entry) {
-    return entry.key().isEmpty() ? WITHOUT_KEY : topic.partitionOf(entry.message());
+    return entry.key().isEmpty() ? WITHOUT_KEY : topic.partitionOf(entry.key());
   }
 
   /** Moves due messages to their partitions, unless these are full. */
@@ -191,8 +186,8 @@ final class ScheduledMessageQueue extends Timed {
       boolean inHeap = shelf.chunk.isInHeap();
       int index =
           inHeap ? shelf.chunk.indexOf(queue.first()) : placesOf(shelf).indexOf(queue.first());
-      PartitionEntry entry = inHeap ? shelf.chunk.entries[index] : shelf.places.read(index);
-      if (!topic.storeWaiting(entry.message())) {
+      PartitionEntry entry = inHeap ? shelf.chunk.entries.entry(index) : shelf.places.read(index);
+      if (!topic.storeWaiting(entry.encoded())) {
         // Later messages of this queue must not overtake this one.
         stuck = true;
         continue;
@@ -213,7 +208,7 @@ final class ScheduledMessageQueue extends Timed {
 
   private ChunkBlockIndex placesOf(Shelf shelf) {
     if (shelf.places == null) {
-      shelf.places = new ChunkBlockIndex(shelf.chunk, topic.turn.messages);
+      shelf.places = new ChunkBlockIndex(shelf.chunk);
       memory.changedIndex(shelf.places.bytes());
     }
     return shelf.places;
@@ -240,7 +235,7 @@ final class ScheduledMessageQueue extends Timed {
 
   /** Moves the remaining entries, so that one late message does not keep others on the disk. */
   private void shrink(Shelf sparse) {
-    long key = shelves.floorKey(memory.entriesOf(sparse.chunk)[sparse.chunk.from].sequence());
+    long key = shelves.floorKey(memory.entriesOf(sparse.chunk).sequence(sparse.chunk.from));
     var former = shelves.lowerEntry(key);
     List<Shelf> merged = new ArrayList<>(List.of(sparse));
     if (former != null && former.getValue().left() <= PartitionChunk.MAX_ENTRIES / 8) {
@@ -250,10 +245,10 @@ final class ScheduledMessageQueue extends Timed {
     }
     Shelf dense = new Shelf(new PartitionChunk());
     for (Shelf each : merged) {
-      PartitionEntry[] entries = memory.entriesOf(each.chunk);
+      EntryBlock entries = memory.entriesOf(each.chunk);
       for (int i = each.chunk.from; i < each.chunk.to; i++) {
         if (!each.gone.get(i)) {
-          dense.chunk.append(entries[i]);
+          dense.chunk.append(entries.entry(i));
         }
       }
       forget(each);

@@ -66,7 +66,7 @@ final class TopicRepairHandler {
     for (int i = 0; i < load.messages().size(); i++) {
       Message message = load.messages().get(i);
       topic.roundRobin = partition;
-      int target = topic.partitionOf(message);
+      int target = topic.partitionOf(PartitionEntry.keyOf(message));
       if (!sequences.isEmpty()) {
         PartitionEntry present = topic.partitions.get(target).log.get(sequences.get(i));
         if (present != null && present.message().equals(turn.messages.asStored(message))) {

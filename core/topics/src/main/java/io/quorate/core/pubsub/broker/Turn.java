@@ -49,6 +49,9 @@ final class Turn {
   long nowMillis;
   long nextSerial;
 
+  /** Increases whenever the dirty cursors get their turn. Not part of the state. */
+  long round;
+
   Turn(BrokerMessageAccess messages, MessageMemory memory) {
     this.messages = messages;
     this.memory = memory;
@@ -89,11 +92,12 @@ final class Turn {
     offering.forEach(BrokerSubscription::wakeSharedCursors);
     offering.clear();
     while (!dirty.isEmpty()) {
-      List<Cursor> round = List.copyOf(dirty);
+      List<Cursor> cursors = List.copyOf(dirty);
       dirty.clear();
-      round.forEach(cursor -> cursor.dirty = false);
-      round.forEach(Cursor::pump);
-      round.forEach(cursor -> cursor.topic.partitions.get(cursor.partition).expireReleased());
+      round++;
+      cursors.forEach(cursor -> cursor.dirty = false);
+      cursors.forEach(Cursor::pump);
+      cursors.forEach(cursor -> cursor.topic.partitions.get(cursor.partition).expireReleased());
     }
   }
 

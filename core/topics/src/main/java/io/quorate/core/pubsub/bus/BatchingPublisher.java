@@ -255,13 +255,16 @@ final class BatchingPublisher {
     }
     long now = bus.nowNanos();
     List<Lane> touched = new ArrayList<>();
+    Lane last = null;
     for (Waiting next : arrived) {
-      Lane lane = lanes.computeIfAbsent(next.topic, Lane::new);
-      lane.add(next);
-      lane.lingerPolicy.arrived(now);
-      if (!lane.touched) {
-        lane.touched = true;
-        touched.add(lane);
+      if (last == null || !last.topic.equals(next.topic)) {
+        last = lanes.computeIfAbsent(next.topic, Lane::new);
+      }
+      last.add(next);
+      last.lingerPolicy.arrived(now);
+      if (!last.touched) {
+        last.touched = true;
+        touched.add(last);
       }
     }
     for (Lane lane : touched) {

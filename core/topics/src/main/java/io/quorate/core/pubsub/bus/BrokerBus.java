@@ -82,6 +82,9 @@ public final class BrokerBus implements MessageBus {
   /** The time at which the present run of deliveries has arrived. */
   private long receivingNanos;
 
+  /** The topic of the latest publish. Any thread uses it, and a race only costs another check. */
+  private String checkedTopic;
+
   private long nextNumber;
   private boolean begunToClose;
   private long lastWordsNanos = LAST_WORDS_NANOS;
@@ -165,6 +168,10 @@ public final class BrokerBus implements MessageBus {
 
   long timeoutNanos() {
     return options.timeout().toNanos();
+  }
+
+  long acknowledgeDelayNanos() {
+    return options.acknowledgeDelay().toNanos();
   }
 
   /** See {@link WindowedBroker#windowBytes}; 0 if the broker has no window. */
@@ -280,13 +287,12 @@ public final class BrokerBus implements MessageBus {
   /** On the loop: handles an effect for the session. Call {@link #heardAll} after the last one. */
   void hear(BrokerEffect effect) {
     if (effect instanceof BrokerEffect.Deliver deliver) {
-      if (receiving == null || receiving.number != deliver.subscription()) {
-        heardAll();
-        receiving = subscriptions.get(deliver.subscription());
-        receivingNanos = nowNanos();
-      }
-      if (receiving != null) {
+      if (beginsReceiving(deliver.subscription())) {
         receiving.heard(deliver, receivingNanos);
+      }
+    } else if (effect instanceof BrokerEffect.DeliverRun run) {
+      if (beginsReceiving(run.subscription())) {
+        receiving.heard(run, receivingNanos);
       }
     } else if (effect instanceof BrokerEffect.Missed missed) {
       withSubscription(missed.subscription(), to -> to.heard(missed.gap()));
@@ -297,6 +303,16 @@ public final class BrokerBus implements MessageBus {
     } else {
       throw new AssertionError("unhandled effect " + effect);
     }
+  }
+
+  /** Makes the subscription {@code number} the receiving one; returns whether it exists. */
+  private boolean beginsReceiving(long number) {
+    if (receiving == null || receiving.number != number) {
+      heardAll();
+      receiving = subscriptions.get(number);
+      receivingNanos = nowNanos();
+    }
+    return receiving != null;
   }
 
   /** On the loop: wakes the subscriber, once for all of its consecutive deliveries. */
@@ -362,7 +378,9 @@ public final class BrokerBus implements MessageBus {
 
   @Override
   public CompletableFuture<Receipt> publish(String topic, Message message) {
-    TopicPattern.requireTopic(topic);
+    if (topic == null || !topic.equals(checkedTopic)) {
+      checkedTopic = TopicPattern.requireTopic(topic);
+    }
     return publisher.publish(topic, message.requirePublishable());
   }
 

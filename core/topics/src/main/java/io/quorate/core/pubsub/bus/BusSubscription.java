@@ -71,6 +71,9 @@ final class BusSubscription implements Subscription {
   /** Null if the subscription's own thread handles one delivery after the other. */
   private final HandlerSlots slots;
 
+  /** Null if each delivery needs its own state: for its own slot, or its own acknowledgement. */
+  private final RunHandler runs;
+
   /** Further failures are logged as warnings from this time on. */
   private volatile long warnAgainNanos;
 
@@ -126,6 +129,11 @@ final class BusSubscription implements Subscription {
         options.concurrency() > 1 || subscriber instanceof AsyncSubscriber
             ? new HandlerSlots(options.concurrency(), slot -> executors.apply(slot + 1))
             : null;
+    boolean takesRuns =
+        slots == null
+            && options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC
+            && bus.acknowledgeDelayNanos() > 0;
+    this.runs = takesRuns ? new RunHandler(bus, this, subscriber) : null;
     this.sharer = new WorkSharer(bus, this, loop);
     this.backoff = new RetryBackoff(options, bus.nowNanos());
     this.rewinds = new KeyRewindTracker(bus, this);
@@ -214,7 +222,33 @@ final class BusSubscription implements Subscription {
       return;
     }
     lastTag = effect.tag();
-    long lostFrom = places.taken(effect);
+    reportLoss(effect, places.taken(effect));
+    if (renewals.handedAgain(effect, now)) {
+      return;
+    }
+    rewinds.heard(new HeldDelivery(this, effect, renewals.attemptOf(effect), now));
+    renewals.watch(effect);
+    sharer.watch();
+  }
+
+  /** On the loop: queues a run. Call {@link #schedule} afterwards. */
+  void heard(BrokerEffect.DeliverRun run, long now) {
+    if (runs == null || run.tag() <= lastTag || renewals.knowsAnyOf(run)) {
+      for (int i = 0; i < run.count(); i++) {
+        heard(run.delivery(i), now);
+      }
+      return;
+    }
+    lastTag = run.tag() + run.count() - 1;
+    BrokerEffect.Deliver first = run.delivery(0);
+    reportLoss(first, places.taken(first, run.count(), run.heldFrom()));
+    rewinds.heard(new HeldRun(this, run, now));
+    renewals.watch(first);
+    sharer.watch();
+  }
+
+  /** Queues a gap if {@code lostFrom} is not negative; see {@link Places#taken}. */
+  private void reportLoss(BrokerEffect.Deliver effect, long lostFrom) {
     if (lostFrom >= 0) {
       enqueue(
           new Gap(
@@ -224,12 +258,6 @@ final class BusSubscription implements Subscription {
               Long.MAX_VALUE,
               Gap.Reason.BROKER_LOST));
     }
-    if (renewals.handedAgain(effect, now)) {
-      return;
-    }
-    rewinds.heard(new HeldDelivery(this, effect, renewals.attemptOf(effect), now));
-    renewals.watch(effect);
-    sharer.watch();
   }
 
   /** On the loop. */
@@ -329,7 +357,7 @@ final class BusSubscription implements Subscription {
     boolean isRewind =
         (settlement.verdict() == Verdict.NACK || settlement.verdict() == Verdict.RELEASE)
             && delivery.comesAgain()
-            && effect.message().key().isPresent();
+            && !effect.key().isEmpty();
     if (isRewind) {
       rewinds.settle(effect, settlement, future);
     } else if (future == null && settlement.verdict() == Verdict.ACK) {
@@ -341,6 +369,21 @@ final class BusSubscription implements Subscription {
       sharer.returned(delivery);
     }
     failing.settled(delivery, settlement);
+  }
+
+  /**
+   * Any thread: acknowledges {@code count} deliveries of {@code run}, from the index {@code from}.
+   */
+  void acknowledge(BrokerEffect.DeliverRun run, int from, int count, boolean atOnce) {
+    places.settled(run.delivery(from), count);
+    backoff.succeeded(bus.nowNanos());
+    failing.succeeded();
+    for (int i = 0; i < count; i++) {
+      observer.returned(CallbackObserver.Kind.SUBSCRIBER, title);
+    }
+    Settlement all =
+        new Settlement(run.subscription(), run.tag() + from, count, Verdict.ACK, 0, "");
+    bus.settler().settleSoon(run.session(), all, atOnce ? 0 : options.credits() / 2);
   }
 
   /** Returns whether {@code effect} was sent to the present subscription of the broker. */
@@ -421,7 +464,9 @@ final class BusSubscription implements Subscription {
       bring(item);
       invoker.end();
       // Not earlier, so that the delivery is always found in one of the two places.
-      queue.remove(item);
+      if (!(item instanceof HeldRun run) || run.isUsedUp()) {
+        queue.remove(item);
+      }
       if (Thread.currentThread().isInterrupted()) {
         // Users' code may have left the thread interrupted; the next task starts without the flag.
         break;
@@ -443,6 +488,12 @@ final class BusSubscription implements Subscription {
       bus.onLoop(() -> bus.subscriptions().callsOver(this));
       guard("onClosed", () -> subscriber.onClosed(closed.reason()));
       bus.onLoop(() -> bus.subscriptions().free(number));
+    } else if (item instanceof HeldRun run) {
+      if (takesCalls() && !renewals.mayBeDeadly(run.effect)) {
+        runs.handle(run);
+      } else {
+        queue.spread();
+      }
     } else if (!open || leaving) {
       // The subscription was closed after this delivery was queued.
       if (item instanceof HeldDelivery delivery) {
@@ -455,9 +506,7 @@ final class BusSubscription implements Subscription {
     } else if (item instanceof HeldDelivery delivery && failing.isAway() && delivery.comesAgain()) {
       forgetSuspicion(delivery);
     } else if (item instanceof HeldDelivery delivery) {
-      renewals.begin(delivery);
-      if (delivery.take(bus.nowNanos())) {
-        inHand.incrementAndGet();
+      if (take(delivery)) {
         renewals.tried(delivery);
         start(delivery);
       } else {
@@ -477,6 +526,21 @@ final class BusSubscription implements Subscription {
               subscriber.onAssignment(
                   assign.topic(), assign.generation(), new TreeSet<>(assign.partitions())));
     }
+  }
+
+  /** Any thread: whether the subscriber may begin a further delivery. */
+  boolean takesCalls() {
+    return open && !leaving && !failing.isAway();
+  }
+
+  /** Any thread: records that the subscriber works on {@code delivery}, unless it was returned. */
+  boolean take(HeldDelivery delivery) {
+    renewals.begin(delivery);
+    boolean isTaken = delivery.take(bus.nowNanos());
+    if (isTaken) {
+      inHand.incrementAndGet();
+    }
+    return isTaken;
   }
 
   private void start(HeldDelivery delivery) {
@@ -510,7 +574,7 @@ final class BusSubscription implements Subscription {
   }
 
   /** Settles {@code delivery} after its handler has ended; {@code failure} is null on success. */
-  private void finish(HeldDelivery delivery, String failure) {
+  void finish(HeldDelivery delivery, String failure) {
     if (failure != null) {
       bus.meters().countFailure();
       long delayMillis = backoff.delayAfter(delivery.attempt(), bus.nowNanos()).toMillis();

@@ -1,40 +1,74 @@
 package io.quorate.core.pubsub.bus;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
  * Deliveries and events that wait for one subscriber. The subscriber's thread takes them from the
- * front; only the bus's loop returns deliveries to the broker.
+ * front; only the bus's loop returns deliveries to the broker. Thread-safe.
  */
 final class DeliveryQueue {
-  private final ConcurrentLinkedQueue<Object> items = new ConcurrentLinkedQueue<>();
+  private final Deque<Object> items = new ArrayDeque<>();
 
-  void add(Object item) {
+  /** False if no item is a {@link HeldRun}. */
+  private boolean mayHaveRuns;
+
+  synchronized void add(Object item) {
     items.add(item);
+    mayHaveRuns |= item instanceof HeldRun;
   }
 
   /** The first item; null if there is none. */
-  Object peek() {
+  synchronized Object peek() {
     return items.peek();
   }
 
-  /** The first item that {@code which} selects; null if there is none. */
+  /** The first item that {@code which} selects; null if there is none. Spreads the runs. */
   Object first(Predicate<Object> which) {
-    return items.stream().filter(which).findFirst().orElse(null);
+    spread();
+    synchronized (this) {
+      return items.stream().filter(which).findFirst().orElse(null);
+    }
   }
 
-  void remove(Object item) {
+  synchronized void remove(Object item) {
     items.remove(item);
   }
 
-  boolean isEmpty() {
+  synchronized boolean isEmpty() {
     return items.isEmpty();
+  }
+
+  /** Replaces each run by its single deliveries, including the one that is being handled. */
+  void spread() {
+    List<HeldRun> runs = new ArrayList<>();
+    synchronized (this) {
+      for (int left = mayHaveRuns ? items.size() : 0; left > 0; left--) {
+        Object item = items.remove();
+        if (item instanceof HeldRun run) {
+          runs.add(run);
+          items.addAll(run.takeRest());
+        } else {
+          items.add(item);
+        }
+      }
+      mayHaveRuns = false;
+    }
+    runs.forEach(run -> run.detach(false));
+  }
+
+  /** The present items, without runs. */
+  private List<Object> singles() {
+    spread();
+    synchronized (this) {
+      return List.copyOf(items);
+    }
   }
 
   /**
@@ -44,7 +78,7 @@ final class DeliveryQueue {
    */
   void takeBack(Predicate<HeldDelivery> which, Consumer<HeldDelivery> how) {
     List<HeldDelivery> found = new ArrayList<>();
-    for (Object each : items) {
+    for (Object each : singles()) {
       if (each instanceof HeldDelivery delivery && delivery.comesAgain() && which.test(delivery)) {
         found.add(delivery);
       }
@@ -60,10 +94,10 @@ final class DeliveryQueue {
    */
   void giveBack(Predicate<HeldDelivery> which) {
     Set<String> keys = new HashSet<>();
-    for (Object each : items) {
+    for (Object each : singles()) {
       if (each instanceof HeldDelivery delivery
           && delivery.isWaiting()
-          && delivery.effect().message().key().isPresent()
+          && !delivery.effect().key().isEmpty()
           && which.test(delivery)) {
         keys.add(KeyRewindTracker.keyOf(delivery.effect()));
       }

@@ -125,7 +125,7 @@ final class DeliveryRenewal {
     this.limitNanos = automatic ? options.handlingLimit().toNanos() : 0;
   }
 
-  /** The subscriber's thread: is about to start {@code delivery}. */
+  /** Any thread: the subscriber is about to start {@code delivery}, or has just done so. */
   void begin(HeldDelivery delivery) {
     current.add(delivery);
   }
@@ -201,6 +201,24 @@ final class DeliveryRenewal {
    */
   boolean mayBeDeadly(HeldDelivery delivery) {
     return delivery.comesAgain() && (delivery.attempt() > 1 || !patient.contains(delivery.topic()));
+  }
+
+  /** Any thread: as above, for all deliveries of {@code run}. */
+  boolean mayBeDeadly(BrokerEffect.DeliverRun run) {
+    return run.kind() != TopicKind.MEMORY && !patient.contains(run.topic());
+  }
+
+  /** Returns whether a message of {@code run} was here before, in an earlier subscription. */
+  boolean knowsAnyOf(BrokerEffect.DeliverRun run) {
+    synchronized (givenBack) {
+      for (int i = 0; i < run.count() && !(givenBack.isEmpty() && renewing.isEmpty()); i++) {
+        Place place = new Place(run.topic(), run.partition(), run.sequence() + i);
+        if (givenBack.containsKey(place) || renewing.containsKey(place)) {
+          return true;
+        }
+      }
+      return false;
+    }
   }
 
   /**

@@ -178,7 +178,8 @@ final class FailingSubscriberMonitor {
         });
   }
 
-  private synchronized void succeeded() {
+  /** Records that the subscriber has handled a message. */
+  synchronized void succeeded() {
     failures = 0;
     failedMessages = 0;
     pauses = 0;

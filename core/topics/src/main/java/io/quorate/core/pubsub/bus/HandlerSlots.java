@@ -86,6 +86,6 @@ final class HandlerSlots {
   }
 
   private static String keyOf(HeldDelivery delivery) {
-    return delivery.message().key().isEmpty() ? "" : KeyRewindTracker.keyOf(delivery.effect());
+    return delivery.effect().key().isEmpty() ? "" : KeyRewindTracker.keyOf(delivery.effect());
   }
 }

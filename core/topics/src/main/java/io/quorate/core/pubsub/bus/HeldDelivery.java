@@ -37,7 +37,10 @@ final class HeldDelivery implements Delivery {
   /** The broker's latest message about this delivery; changes while the bus renews the delivery. */
   private volatile BrokerEffect.Deliver effect;
 
-  /** The time at which that message arrived. */
+  /** Null until the subscriber asks for it, so that waiting deliveries share the broker's bytes. */
+  private volatile Message message;
+
+  /** The time at which {@link #effect} arrived. */
   private volatile long handedNanos;
 
   /** The time at which the subscriber got it. */
@@ -291,7 +294,12 @@ final class HeldDelivery implements Delivery {
 
   @Override
   public Message message() {
-    return effect.message();
+    Message decoded = message;
+    if (decoded == null) {
+      decoded = effect.message();
+      message = decoded;
+    }
+    return decoded;
   }
 
   @Override

@@ -40,7 +40,7 @@ final class KeyRewindTracker {
   }
 
   static String keyOf(BrokerEffect.Deliver effect) {
-    return effect.topic() + " " + effect.message().key().orElse("");
+    return effect.topic() + " " + effect.key();
   }
 
   /** Drops all rewinds, since the session is over. */
@@ -59,6 +59,15 @@ final class KeyRewindTracker {
       rewind.waiting.add(delivery);
     } else {
       delivery.release();
+    }
+  }
+
+  /** On the loop: queues {@code run}, whose deliveries are handled singly if a key is rewound. */
+  synchronized void heard(HeldRun run) {
+    if (all.isEmpty()) {
+      subscription.queue().add(run);
+    } else {
+      run.takeRest().forEach(this::heard);
     }
   }
 
@@ -84,7 +93,7 @@ final class KeyRewindTracker {
    * queued deliveries of its key; returns whether that has begun.
    */
   synchronized boolean renew(HeldDelivery delivery) {
-    if (delivery.effect().message().key().isPresent()) {
+    if (!delivery.effect().key().isEmpty()) {
       subscription.queue().giveBackKey(keyOf(delivery.effect()));
     }
     return delivery.renew();

@@ -3,7 +3,6 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
-import io.quorate.core.pubsub.broker.AscendingMap;
 import io.quorate.core.pubsub.broker.BrokerEffectCodec;
 import io.quorate.core.pubsub.broker.BrokerLimits;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
@@ -25,15 +24,15 @@ final class Places {
     /** Nothing below it is held back at the broker. */
     long heldFrom = BrokerEffectCodec.NOTHING_SAID;
 
-    /** The sequences below {@link #next} that are not handled. The values have no meaning. */
-    AscendingMap<Boolean> unsettled = new AscendingMap<>();
+    /** The sequences below {@link #next} that are not handled. */
+    SequenceSet unsettled = new SequenceSet();
 
     Spot(long next) {
       this.next = next;
     }
 
     long floor() {
-      long arrived = unsettled.isEmpty() ? next : unsettled.firstKey();
+      long arrived = unsettled.isEmpty() ? next : unsettled.first();
       return Math.min(arrived, heldFrom);
     }
   }
@@ -82,7 +81,12 @@ final class Places {
    * @return the first sequence after those of the topic's former life, if this is the first message
    *     of a topic that was created anew; -1 otherwise
    */
-  synchronized long taken(BrokerEffect.Deliver message) {
+  long taken(BrokerEffect.Deliver message) {
+    return taken(message, 1, message.heldFrom());
+  }
+
+  /** As above, for {@code count} messages from {@code message} on; the last has {@code heldFrom}. */
+  synchronized long taken(BrokerEffect.Deliver message, int count, long heldFrom) {
     Place former = places.get(message.topic());
     long lostFrom = -1;
     if (former != null && former.epoch != message.epoch()) {
@@ -91,13 +95,13 @@ final class Places {
     }
     Spot spot = spot(message.topic(), message.epoch(), message.partition(), message.sequence());
     places.get(message.topic()).atMostOnce = message.kind() == TopicKind.MEMORY;
-    spot.next = Math.max(spot.next, message.sequence() + 1);
-    spot.heldFrom = message.heldFrom();
+    spot.next = Math.max(spot.next, message.sequence() + count);
+    spot.heldFrom = heldFrom;
     if (message.kind() != TopicKind.MEMORY) {
-      spot.unsettled.put(message.sequence(), true);
+      spot.unsettled.add(message.sequence(), message.sequence() + count);
     }
-    if (spot.unsettled.size() > MAX_UNSETTLED) {
-      spot.unsettled.remove(spot.unsettled.firstKey());
+    while (spot.unsettled.size() > MAX_UNSETTLED) {
+      spot.unsettled.remove(0, spot.unsettled.first() + 1);
     }
     return lostFrom;
   }
@@ -107,12 +111,7 @@ final class Places {
     Place place = places.get(gap.topic());
     Spot spot = place == null ? null : place.spots.get(gap.partition());
     if (spot != null) {
-      spot.unsettled.forEach(
-          (each, present) -> {
-            if (gap.fromSequence() <= each && each < gap.toSequence()) {
-              spot.unsettled.remove(each);
-            }
-          });
+      spot.unsettled.remove(gap.fromSequence(), gap.toSequence());
       if (gap.fromSequence() <= spot.heldFrom && spot.heldFrom < gap.toSequence()) {
         spot.heldFrom = gap.toSequence();
       }
@@ -123,12 +122,17 @@ final class Places {
   }
 
   /** The subscriber is done with {@code message}. */
-  synchronized void settled(BrokerEffect.Deliver message) {
+  void settled(BrokerEffect.Deliver message) {
+    settled(message, 1);
+  }
+
+  /** The subscriber is done with {@code count} messages from {@code message} on. */
+  synchronized void settled(BrokerEffect.Deliver message, int count) {
     Place place = places.get(message.topic());
     if (place != null && place.epoch == message.epoch()) {
       Spot spot = place.spots.get(message.partition());
       if (spot != null) {
-        spot.unsettled.remove(message.sequence());
+        spot.unsettled.remove(message.sequence(), message.sequence() + count);
       }
     }
   }
@@ -144,7 +148,7 @@ final class Places {
                 spots.put(partition, new StartPosition.Spot(spot.floor(), spot.next));
                 spot.next = place.atMostOnce ? spot.next : spot.floor();
                 spot.heldFrom = BrokerEffectCodec.NOTHING_SAID;
-                spot.unsettled = new AscendingMap<>();
+                spot.unsettled = new SequenceSet();
               });
           topics.put(topic, new StartPosition.Place(place.epoch, spots));
         });

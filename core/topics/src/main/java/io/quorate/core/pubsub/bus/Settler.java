@@ -54,6 +54,11 @@ final class Settler {
       ReplyFuture<Void> future,
       LongConsumer answered,
       int maxWaiting) {
+    /** The number of deliveries that it settles; 1 for the end of a subscription. */
+    int count() {
+      return settlement == null ? 1 : settlement.count();
+    }
+
     void fail(OperationException cause) {
       answered.accept(-1);
       if (future != null) {
@@ -67,7 +72,7 @@ final class Settler {
           && former.verdict() == Verdict.ACK
           && settlement.subscription() == former.subscription()
           && settlement.tag() == former.tag() + count
-          && count < BrokerLimits.MAX_ACKS;
+          && count + settlement.count() <= BrokerLimits.MAX_ACKS;
     }
 
     void complete(Outcome outcome, boolean repeated) {
@@ -100,20 +105,26 @@ final class Settler {
   /** Settlements that are sent as one. */
   private static final class Run {
     final List<Item> items = new ArrayList<>();
+    int count;
 
     Run(Item first) {
-      items.add(first);
+      add(first);
+    }
+
+    void add(Item item) {
+      items.add(item);
+      count += item.count();
     }
 
     boolean takes(Item item) {
-      return item.follows(items.get(0).settlement(), items.size());
+      return item.follows(items.get(0).settlement(), count);
     }
 
     Settlement settlement() {
       Settlement first = items.get(0).settlement();
       return items.size() == 1
           ? first
-          : new Settlement(first.subscription(), first.tag(), items.size(), Verdict.ACK, 0, "");
+          : new Settlement(first.subscription(), first.tag(), count, Verdict.ACK, 0, "");
     }
   }
 
@@ -133,7 +144,10 @@ final class Settler {
   /** Owned by the loop, as all below. */
   private final Deque<Item> queue = new ArrayDeque<>();
 
-  /** The number of items of {@link #queue} that may wait; the least patient item decides. */
+  /** The number of deliveries that the items of {@link #queue} settle. */
+  private int queued;
+
+  /** The number of such deliveries that may wait; the least patient item decides. */
   private int maxWaiting = Integer.MAX_VALUE;
 
   /** Until when they may; null if nothing waits. */
@@ -166,7 +180,7 @@ final class Settler {
    */
   void settleSoon(String session, Settlement settlement, int maxWaiting) {
     inbox.add(new Item(session, settlement.subscription(), settlement, null, tag -> {}, maxWaiting));
-    if (gathered.incrementAndGet() >= maxWaiting) {
+    if (gathered.addAndGet(settlement.count()) >= maxWaiting) {
       wake();
     }
   }
@@ -193,12 +207,13 @@ final class Settler {
     }
   }
 
-  private void drain() {
+  /** On the loop: takes the new settlements, and sends them if they need not wait. */
+  void drain() {
     // Must come first: a settlement that the loop below misses then wakes the loop again.
     gathered.set(NO_TIMER);
     for (Item next = inbox.poll(); next != null; next = inbox.poll()) {
       if (bus.isSession(next.session())) {
-        queue.add(next);
+        enqueue(next);
         maxWaiting = Math.min(maxWaiting, next.maxWaiting());
       } else if (next.settlement() == null) {
         next.complete(Outcome.DONE, false);
@@ -209,11 +224,21 @@ final class Settler {
     flush();
   }
 
+  private void enqueue(Item item) {
+    queue.add(item);
+    queued += item.count();
+  }
+
+  private Item dequeue() {
+    queued -= queue.element().count();
+    return queue.remove();
+  }
+
   private void flush() {
     if (!inFlight.isEmpty() || queue.isEmpty()) {
       return;
     }
-    if (queue.size() >= maxWaiting || delayNanos == 0) {
+    if (queued >= maxWaiting || delayNanos == 0) {
       stopWaiting();
       say();
       return;
@@ -221,7 +246,7 @@ final class Settler {
     if (patient == null) {
       patient = loop.schedule(delayNanos, this::waitedLongEnough);
     }
-    gathered.set(queue.size());
+    gathered.set(queued);
   }
 
   private void waitedLongEnough() {
@@ -257,7 +282,7 @@ final class Settler {
 
   /** The end of one subscription, or settlements for one command. */
   private List<Run> take() {
-    Item first = queue.poll();
+    Item first = dequeue();
     Run last = new Run(first);
     List<Run> runs = new ArrayList<>(List.of(last));
     while (first.settlement() != null && goesWith(first, queue.peek())) {
@@ -269,9 +294,9 @@ final class Settler {
         last = new Run(next);
         runs.add(last);
       } else {
-        last.items.add(next);
+        last.add(next);
       }
-      queue.poll();
+      dequeue();
     }
     return runs;
   }
@@ -323,7 +348,7 @@ final class Settler {
       last.add(answer.whenComplete((outcomes, failure) -> finish(sent, outcomes, failure)));
     }
     for (Item next = inbox.poll(); next != null; next = inbox.poll()) {
-      queue.add(next);
+      enqueue(next);
     }
     while (!queue.isEmpty()) {
       Item first = queue.peek();
@@ -366,6 +391,7 @@ final class Settler {
     sent.forEach(run -> fail(run.items, new IndeterminateException(reason)));
     List<Item> all = new ArrayList<>(queue);
     queue.clear();
+    queued = 0;
     for (Item next = inbox.poll(); next != null; next = inbox.poll()) {
       all.add(next);
     }

@@ -88,7 +88,7 @@ final class WorkSharer {
   }
 
   private boolean isShareable(HeldDelivery delivery) {
-    return delivery.message().key().isEmpty() && topics.contains(delivery.topic());
+    return delivery.effect().key().isEmpty() && topics.contains(delivery.topic());
   }
 
   /** Any thread: the return of {@code delivery} has been submitted to the broker. */

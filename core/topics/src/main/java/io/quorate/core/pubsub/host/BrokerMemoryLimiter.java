@@ -5,6 +5,8 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.RefusedException;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.broker.BrokerCommandCodec;
+import io.quorate.core.pubsub.broker.EncodedMessage;
+import io.quorate.core.pubsub.broker.EncodedMessageList;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.List;
@@ -85,8 +87,14 @@ public final class BrokerMemoryLimiter {
   /** The memory that {@code command} adds; 0 if it contains only tombstones, which free memory. */
   private static long bytesOf(BrokerCommand command) {
     long bytes = 0;
-    for (Message message : command.messages()) {
-      bytes += message.unwrap().length > 0 ? bytesOf(message) : 0;
+    if (command.messages() instanceof EncodedMessageList list) {
+      for (EncodedMessage message : EncodedMessageList.encode(list)) {
+        bytes += message.isTombstone() ? 0 : message.sizeBytes() + MESSAGE_BYTES;
+      }
+    } else {
+      for (Message message : command.messages()) {
+        bytes += message.unwrap().length > 0 ? bytesOf(message) : 0;
+      }
     }
     return bytes > 0
         ? bytes

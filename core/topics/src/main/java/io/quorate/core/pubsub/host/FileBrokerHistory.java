@@ -42,6 +42,9 @@ public final class FileBrokerHistory implements BrokerHistory {
   /** Disk space reserved for the logs and snapshots of this node, which are essential. */
   private static final long RESERVED_BYTES = 256L << 20;
 
+  /** While the disk has ample room, its free space is checked once for this many bytes. */
+  private static final long MAX_UNCHECKED_BYTES = 1L << 20;
+
   /** Less space than this is not worth a snapshot. */
   private static final long MIN_WASTED_BYTES = 1L << 20;
 
@@ -74,6 +77,10 @@ public final class FileBrokerHistory implements BrokerHistory {
   /** The part of {@link #droppedBytes} that a durable snapshot has freed. */
   private volatile long freedBytes;
 
+  /** The free space beyond the reserve at the last check, and the bytes written since. */
+  private long spareBytes;
+
+  private long uncheckedBytes;
   private boolean failing;
 
   /** True from the warning about a failed write until the disk has ample room again. */
@@ -274,7 +281,11 @@ public final class FileBrokerHistory implements BrokerHistory {
   public Optional<Block> write(byte[] bytes, int length) {
     Stored block = new Stored(length, crcOf(bytes, length));
     try {
-      long spareBytes = storage.usableBytes() - RESERVED_BYTES - length;
+      uncheckedBytes += length;
+      if (uncheckedBytes > MAX_UNCHECKED_BYTES || spareBytes < RESERVED_BYTES) {
+        spareBytes = storage.usableBytes() - RESERVED_BYTES - length;
+        uncheckedBytes = 0;
+      }
       if (spareBytes < 0) {
         return noRoom("less than " + RESERVED_BYTES + " bytes are left for the log", null);
       }
@@ -290,6 +301,7 @@ public final class FileBrokerHistory implements BrokerHistory {
 
   private Optional<Block> noRoom(String why, StorageException cause) {
     failing = true;
+    spareBytes = 0;
     if (!reported) {
       reported = true;
       log.warn(

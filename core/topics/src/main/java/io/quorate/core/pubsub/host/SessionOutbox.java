@@ -41,7 +41,7 @@ public final class SessionOutbox {
   }
 
   void add(List<BrokerEffect> more) {
-    effects.addAll(more);
+    more.forEach(effect -> effects.addAll(effect.singles()));
     if (waiting != null) {
       answerWaiting();
     }

@@ -196,6 +196,9 @@ public final class WallTimeConverter {
 
   /** Gives a delivery its wall time: the broker's time means nothing to subscribers. */
   public BrokerEffect withWallTime(BrokerEffect effect) {
+    if (effect instanceof BrokerEffect.DeliverRun run) {
+      return run.withTimestamp(wallMillis(run.timestampMillis()));
+    }
     return effect instanceof BrokerEffect.Deliver deliver
         ? deliver.withTimestamp(wallMillis(deliver.timestampMillis()))
         : effect;

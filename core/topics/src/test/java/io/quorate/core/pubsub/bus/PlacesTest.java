@@ -8,6 +8,7 @@ import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.broker.EncodedMessage;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.List;
@@ -38,7 +39,7 @@ public class PlacesTest {
         1,
         1,
         0,
-        Message.of("m"),
+        EncodedMessage.of(Message.of("m")),
         Optional.empty(),
         heldFrom);
   }

@@ -16,6 +16,7 @@ import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
+import io.quorate.core.pubsub.broker.EncodedMessage;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
@@ -180,7 +181,7 @@ class FormatTest {
                     6,
                     5,
                     8,
-                    MESSAGE,
+                    EncodedMessage.of(MESSAGE),
                     Optional.of(new ReplyTo("r", 9)),
                     300)))
         .isEqualTo("010601730304020174070102060508016b0101680176010170ac0202686901017209ac02");
@@ -192,7 +193,8 @@ class FormatTest {
     assertThat(hex(new BrokerEffect.Answered("s", 9, Message.of("!"))))
         .isEqualTo("01040173090000000121");
     assertThat(hex(new BrokerEffect.Ended("s", "over"))).isEqualTo("01050173046f766572");
-    assertThat(BrokerEffect.class.getPermittedSubclasses()).hasSize(5);
+    // The sixth is a run, which is sent as its single deliveries.
+    assertThat(BrokerEffect.class.getPermittedSubclasses()).hasSize(6);
   }
 
   @Test
@@ -294,7 +296,7 @@ class FormatTest {
                 6,
                 5,
                 8,
-                MESSAGE,
+                EncodedMessage.of(MESSAGE),
                 Optional.of(new ReplyTo("r", 9)),
                 Long.MAX_VALUE));
   }

@@ -12,6 +12,7 @@ import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.broker.BrokerCommandCodec;
 import io.quorate.core.pubsub.broker.BrokerLimits;
+import io.quorate.core.pubsub.broker.EncodedMessageList;
 import io.quorate.core.pubsub.broker.MessageAccessHolder;
 import java.util.List;
 import java.util.Objects;
@@ -204,7 +205,7 @@ public sealed interface BrokerCommand {
     public Publish {
       TopicPattern.requireTopic(topic);
       Objects.requireNonNull(stamp, "stamp");
-      messages = List.copyOf(messages);
+      messages = messages instanceof EncodedMessageList ? messages : List.copyOf(messages);
     }
   }
 
