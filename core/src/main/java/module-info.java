@@ -122,6 +122,7 @@ module io.quorate.core {
   exports io.quorate.core.transport.rpc to
       io.quorate.simulator;
   exports io.quorate.core.transport.tcp to
+      io.quorate.kafka,
       io.quorate.replication,
       io.quorate.serve;
   exports io.quorate.core.lsm to

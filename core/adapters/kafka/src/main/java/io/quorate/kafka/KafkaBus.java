@@ -24,6 +24,7 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.transport.tcp.NettyThreads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -160,9 +161,10 @@ public final class KafkaBus implements MessageBus {
     return environment.blockingExecutor(thread(use));
   }
 
-  /** Returns whether the calling thread may pause for some microseconds. */
+  /** Returns whether the calling thread may pause briefly, which no event loop may. */
   boolean mayPause() {
     return !environment.inEventLoop()
+        && !NettyThreads.isCurrent()
         && CallerBackpressure.of(environment) == CallerBackpressure.WAIT;
   }
 

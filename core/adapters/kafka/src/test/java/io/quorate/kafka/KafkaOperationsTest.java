@@ -3,6 +3,8 @@ package io.quorate.kafka;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.netty.util.concurrent.DefaultEventExecutor;
+import io.netty.util.concurrent.EventExecutor;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
@@ -585,6 +587,16 @@ class KafkaOperationsTest {
     }
 
     assertThat(queries).hasValueLessThan(10);
+  }
+
+  @Test
+  void a_publisher_is_never_slowed_down_on_an_event_loop_of_netty() throws Exception {
+    KafkaBus bus = bus();
+    EventExecutor netty = new DefaultEventExecutor();
+    opened.add(() -> netty.shutdownGracefully(0, 0, TimeUnit.SECONDS));
+
+    assertThat(netty.submit(bus::mayPause).get()).isFalse();
+    assertThat(bus.mayPause()).isTrue();
   }
 
   @Test
