@@ -17,8 +17,11 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
@@ -32,7 +35,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Runs jobs of 1 ms to 10 minutes on replicated topics, through outages of the workers' database,
- * crashes and joins. While one member has never started, the others keep the rules of 0.3.0.
+ * crashes, joins and a rolling upgrade. While one member has never started, or does not state its
+ * level, the others keep the rules of 0.3.0.
  */
 @Tag("campaign")
 class JobCampaignTest {
@@ -49,7 +53,11 @@ class JobCampaignTest {
   private static final class Run implements AutoCloseable {
     final Simulation sim;
     final Random random;
-    final List<SimNode<ReplicatedTopics>> nodes = new ArrayList<>();
+    final List<SimNode<Optional<ReplicatedTopics>>> nodes = new ArrayList<>();
+
+    /** The members that run a former release. They replicate the topics, and have no workers. */
+    final Deque<NodeId> former = new ArrayDeque<>();
+
     final Set<String> accepted = new TreeSet<>();
     final Set<String> handled = new TreeSet<>();
     final List<String> runs = new ArrayList<>();
@@ -57,7 +65,8 @@ class JobCampaignTest {
     final List<String> overlaps = new ArrayList<>();
     boolean databaseIsDown;
 
-    Run(long seed) {
+    Run(long seed, NodeId... formerMembers) {
+      former.addAll(List.of(formerMembers));
       sim =
           Simulation.of(
               SimulationOptions.seeded(seed).withBuggify(false).withMaxEvents(Long.MAX_VALUE));
@@ -77,13 +86,27 @@ class JobCampaignTest {
                     .filter(peer -> !peer.equals(environment.self()))
                     .forEach(
                         peer -> environment.transport().setPeer(peer, SimNode.addressOf(peer)));
-                return ReplicatedTopics.open(
-                    Raft.open(environment, RaftOptions.defaults()), "topics", MEMBERS);
+                Raft raft = Raft.open(environment, RaftOptions.defaults());
+                if (!former.contains(environment.self())) {
+                  return Optional.of(ReplicatedTopics.open(raft, "topics", MEMBERS));
+                }
+                raft.group("topics")
+                    .members(MEMBERS)
+                    .open(new TopicMachine(new Listeners()), TopicCommand.CODEC, TopicResult.CODEC);
+                return Optional.empty();
               }));
     }
 
     ReplicatedTopics bus(int member) {
-      return nodes.get(member).service();
+      return nodes.get(member).service().orElseThrow();
+    }
+
+    void restart(int member) {
+      nodes.get(member).crash();
+      sim.run(Duration.ofSeconds(1 + random.nextInt(30)));
+      nodes.get(member).restart();
+      sim.run(Duration.ofSeconds(10));
+      startWorker(member);
     }
 
     boolean isUpgraded() {
@@ -93,6 +116,9 @@ class JobCampaignTest {
     }
 
     void startWorker(int member) {
+      if (former.contains(MEMBERS.get(member))) {
+        return;
+      }
       EventLoop loop = nodes.get(member).environment().eventLoop("work");
       AsyncSubscriber worker = AsyncSubscriber.of(job -> work(job.message(), loop));
       SubscribeOptions options =
@@ -127,12 +153,12 @@ class JobCampaignTest {
           startWorker(random.nextInt(nodes.size()));
         }
         if (faults && i % 20 == 10) {
-          int victim = random.nextInt(nodes.size());
-          nodes.get(victim).crash();
-          sim.run(Duration.ofSeconds(1 + random.nextInt(30)));
-          nodes.get(victim).restart();
-          sim.run(Duration.ofSeconds(10));
-          startWorker(victim);
+          restart(random.nextInt(nodes.size()));
+        }
+        // The last member is upgraded during the outage.
+        if (i % 18 == 17 && !former.isEmpty()) {
+          assertThat(isUpgraded()).isFalse();
+          restart(MEMBERS.indexOf(former.remove()));
         }
         databaseIsDown = faults && i >= 30 && i < 45;
         sim.run(Duration.ofMillis(1 + random.nextInt(10_000)));
@@ -218,6 +244,20 @@ class JobCampaignTest {
 
       assertThat(run.isUpgraded()).isTrue();
       assertThat(run.handled).isEqualTo(run.accepted);
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void a_rolling_upgrade_among_faults_loses_only_a_job_that_was_given_up_before(long seed) {
+    try (Run run = new Run(seed, MEMBERS.get(1), MEMBERS.get(2))) {
+      run.startMember();
+
+      run.play(true);
+
+      assertThat(run.isUpgraded()).isTrue();
+      assertThat(run.handled).hasSize(JOBS - 2);
+      assertThat(run.lost()).isSubsetOf("job 20");
     }
   }
 
