@@ -11,7 +11,8 @@ import java.util.Optional;
  *     or in the hands of a subscriber that died) before it is given up; at least 1
  * @param ackTimeout how long a subscriber may take to settle a message; at least a millisecond
  * @param maxUnsettled messages of one partition that one group may have handed out or held back; no
- *     more are handed out beyond it. At least 1
+ *     more are handed out beyond it. A key that is held back counts with at most a sixteenth of
+ *     this limit once other messages need the room. At least 1
  * @param deadLetterTopic where messages go that are given up, with a {@link DeadLetterReason};
  *     created with the topic if need be. Empty for {@link DeadLetters#defaultTopicOf}
  */

@@ -211,6 +211,12 @@ class BusMutantTest {
             "",
             "a_broadcast_outlives_its_listener"),
         bug(
+            "a new message overtakes the backlog of its key",
+            "broker.Cursor",
+            " || backlogs.takes(entry.key())",
+            "",
+            "keys_with_backlogs_get_each_message_once_and_in_order"),
+        bug(
             "a lease does not end",
             "broker.BrokerMachine",
             "end(session, true, \"lease has run out\");",

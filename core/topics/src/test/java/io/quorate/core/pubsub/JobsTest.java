@@ -16,6 +16,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -92,6 +93,27 @@ class JobsTest {
 
     assertThat(runs).hasSize(51);
     assertThat(await(bus.topics("**"))).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 5_000})
+  void a_bad_message_holds_only_its_own_key_however_many_wait_behind_it(int behind) {
+    await(bus.create("jobs", DURABLE.withPartitions(1)));
+    startWorker();
+    await(bus.publish("jobs", Message.of("bad").withKey("k")));
+    List<String> held = IntStream.range(0, behind).mapToObj(i -> "0 held " + i).toList();
+    held.forEach(text -> bus.publish("jobs", Message.of(text).withKey("k")));
+    sim.run(Duration.ofMinutes(3));
+    assertThat(lag()).isEqualTo(1 + behind);
+
+    await(bus.publish("jobs", Message.of("0 other key").withKey("other")));
+    await(bus.publish("jobs", Message.of("0 no key")));
+    sim.run(Duration.ofMillis(100));
+
+    assertThat(runs).contains("0 other key", "0 no key");
+    sim.run(Duration.ofMinutes(1));
+    assertThat(runs).filteredOn(text -> text.contains("held")).isEqualTo(held);
+    assertThat(lag()).isZero();
   }
 
   @Test

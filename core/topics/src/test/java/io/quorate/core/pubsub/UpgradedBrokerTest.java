@@ -8,15 +8,21 @@ import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect.Deliver;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -66,6 +72,62 @@ class UpgradedBrokerTest {
     assertThat(CoreBench.bytes(new BrokerCore())[version]).isEqualTo((byte) 1);
     assertThat(CoreBench.bytes(bench.core)[version]).isEqualTo((byte) 5);
     assertThat(CoreBench.restored(CoreBench.bytes(bench.core)).isUpgraded()).isTrue();
+  }
+
+  /** Few keys and little room, so that backlogs come and go, also across snapshots. */
+  @Test
+  void keys_with_backlogs_get_each_message_once_and_in_order() {
+    Random random = new Random(1);
+    Redelivery tight = ONE.redelivery().withMaxUnsettled(16).withMaxDeliveries(1_000);
+    bench.create("t", ONE.withRedelivery(tight));
+    bench.subscribe("a", 1, "t", "g", 8);
+    List<String> published = new ArrayList<>();
+    List<String> handled = new ArrayList<>();
+    Deque<BrokerEffect.Deliver> open = new ArrayDeque<>();
+    long ahead = 0;
+    for (int step = 0; step < 6_000; step++) {
+      if (step < 2_000) {
+        String key = "k" + random.nextInt(1 + random.nextInt(4));
+        published.add(key + " " + step);
+        bench.publish("t", key, key + " " + step);
+      }
+      bench.pass(1);
+      open.addAll(bench.deliveries());
+      BrokerEffect.Deliver first = open.poll();
+      Verdict verdict = random.nextInt(40) == 0 ? Verdict.NACK : Verdict.ACK;
+      if (first != null && bench.settle(first, verdict, 40) == Outcome.DONE) {
+        handled.add(first.message().text());
+        ahead = Math.max(ahead, first.sequence() - handled.size());
+      }
+      if (step % 50 == 0) {
+        bench.core = CoreBench.restored(CoreBench.bytes(bench.core));
+        GroupStatus group = bench.core.topics(TopicPattern.of("t")).get(0).groups().get("g");
+        assertThat(group.lag()).isEqualTo(published.size() - handled.size());
+      }
+    }
+
+    Comparator<String> byKey = Comparator.comparing(text -> text.substring(0, 2));
+    assertThat(handled.stream().sorted(byKey)).isEqualTo(published.stream().sorted(byKey).toList());
+    assertThat(ahead).as("messages that were overtaken").isGreaterThan(tight.maxUnsettled());
+  }
+
+  @Test
+  void a_backlog_does_not_repeat_a_message_that_was_settled_out_of_order() {
+    bench.create("t", ONE.withRedelivery(ONE.redelivery().withMaxUnsettled(4)));
+    bench.subscribe("a", 1, "t", "g", 8);
+    Stream.of("0", "1", "2", "3").forEach(text -> bench.publish("t", "k", text));
+    List<BrokerEffect.Deliver> first = bench.deliveries();
+    bench.ack(first.get(2));
+    bench.nack(first.get(0), 1);
+    bench.publish("t", "k", "4");
+
+    bench.publish("t", "", "no key");
+    bench.pass(1);
+
+    List<BrokerEffect.Deliver> second = bench.deliveries();
+    assertThat(CoreBench.texts(second)).containsExactly("no key", "0");
+    second.forEach(bench::ack);
+    assertThat(CoreBench.texts(bench.deliveries())).containsExactly("1", "3", "4");
   }
 
   @Test

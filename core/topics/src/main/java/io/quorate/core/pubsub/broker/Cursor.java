@@ -18,7 +18,7 @@ import java.util.TreeSet;
 /**
  * The progress of one group in one partition. Every message below {@link #next} is settled, or
  * among the unsettled: in flight, ready to be handed out again, delayed, or held back behind one of
- * its key.
+ * its key, perhaps in a {@linkplain KeyBacklogTable backlog}.
  *
  * <p>Order by key: a message that fails <em>rewinds its key</em>: later messages of the key, even
  * those in flight, are held back until it is settled. Other keys go on. Messages without a key are
@@ -125,6 +125,8 @@ final class Cursor extends Timed {
   /** Failed messages and those held behind them, by key; sorted, since snapshots hold them. */
   final SortedMap<String, TreeSet<Long>> held = new TreeMap<>();
 
+  final KeyBacklogTable backlogs = new KeyBacklogTable(this);
+
   private final Turn turn;
 
   Cursor(long serial, BrokerTopic topic, BrokerConsumerGroup group, int partition, long next) {
@@ -146,7 +148,7 @@ final class Cursor extends Timed {
   /** Everything below it is settled. */
   long floor() {
     DeliveryRun first = runs.first();
-    long single = unsettled.isEmpty() ? next : unsettled.firstKey();
+    long single = backlogs.floor(unsettled.isEmpty() ? next : unsettled.firstKey());
     return first == null ? single : Math.min(single, first.sequence());
   }
 
@@ -162,7 +164,22 @@ final class Cursor extends Timed {
     deadlines.add(message);
   }
 
-  private boolean hasRoom() {
+  /** Stops tracking a held message, which a backlog has from now on. */
+  void untrack(long sequence) {
+    unsettled.remove(sequence);
+    passedOver.remove(sequence);
+    // Other backlogs may have waited for the room.
+    turn.markDirty(this);
+  }
+
+  /** Makes a message below {@link #next} ready, unless it is among the unsettled already. */
+  void makeReady(PartitionEntry entry) {
+    if (unsettled.get(entry.sequence()) == null) {
+      restore(new Unsettled(entry.sequence(), entry.key(), State.READY));
+    }
+  }
+
+  boolean hasRoom() {
     return unsettled.size() + runs.deliveries() < topic.options.redelivery().maxUnsettled();
   }
 
@@ -177,11 +194,15 @@ final class Cursor extends Timed {
     long open = unsettled().values().stream().filter(message -> log.has(message.sequence)).count();
     long inHand =
         unsettled().values().stream().filter(message -> message.state == State.IN_FLIGHT).count();
+    open += backlogs.count();
     return new GroupStatus.Position(floor(), open + log.countFrom(next), (int) inHand);
   }
 
   /** Hands out messages until there are none, or no credits. */
   void pump() {
+    if (owner != null) {
+      backlogs.release();
+    }
     if (owner != null && isShared()) {
       pumpShared();
       return;
@@ -266,7 +287,7 @@ final class Cursor extends Timed {
       // Messages for the idle member may follow.
       PartitionEntry entry = log.atOrAfter(next);
       next = entry.sequence() + 1;
-      restore(new Unsettled(entry.sequence(), entry.key(), State.READY));
+      makeReady(entry);
       return true;
     }
     return false;
@@ -274,7 +295,7 @@ final class Cursor extends Timed {
 
   /** Passes over what cannot be handed out; whether something can. */
   private boolean skipWhatIsGone() {
-    while (hasRoom()) {
+    while (hasRoom() || (turn.upgraded && next < log.end() && backlogs.makeRoom() && hasRoom())) {
       if (next < log.start()) {
         missed(next, log.start(), Gap.Reason.RETENTION);
         next = log.start();
@@ -283,7 +304,7 @@ final class Cursor extends Timed {
       if (entry == null) {
         return false;
       }
-      if (DeadLetterRouter.isForOthers(this, entry.encoded())) {
+      if (DeadLetterRouter.isForOthers(this, entry.encoded()) || backlogs.takes(entry.key())) {
         next = entry.sequence() + 1;
         continue;
       }
@@ -324,7 +345,7 @@ final class Cursor extends Timed {
 
   /** The member that gets a new message with {@code key} now; null if the message must wait. */
   private BrokerSubscription recipientOf(String key, boolean isShared) {
-    if (!hasRoom() || (!held.isEmpty() && held.containsKey(key))) {
+    if (!hasRoom() || (!held.isEmpty() && held.containsKey(key)) || backlogs.has(key)) {
       return null;
     } else if (isShared && key.isEmpty()) {
       return group.leastBusy(owner);
@@ -333,7 +354,8 @@ final class Cursor extends Timed {
   }
 
   private long heldFrom() {
-    return passedOver.isEmpty() ? next : passedOver.first();
+    long first = passedOver.isEmpty() ? next : passedOver.first();
+    return backlogs.floor(first);
   }
 
   /** Hands out a message that is ready, or reports that it is gone. */
@@ -405,6 +427,10 @@ final class Cursor extends Timed {
                 ? entry.replyTo()
                 : null),
         heldFrom);
+  }
+
+  void missedByRetention(long from, long to) {
+    missed(from, to, Gap.Reason.RETENTION);
   }
 
   private void missed(long from, long to, Gap.Reason reason) {
@@ -672,6 +698,7 @@ final class Cursor extends Timed {
   /** Continues at {@code sequence}, and forgets all open deliveries. */
   void seek(long sequence) {
     held.clear();
+    backlogs.clear();
     List<Unsettled> open = new ArrayList<>(unsettled().values());
     open.forEach(this::settle);
     next = sequence;

@@ -14,6 +14,7 @@ import java.util.Map;
  * for each topic          (varint readUpTo | bool overdue) for each partition, then for each
  *                         unsettled message of each group:
  *                         bool backsOff | [text session | varint subscription] if it is in flight
+ * for each cursor, if any has a backlog: {@link KeyBacklogTable}
  * </pre>
  */
 final class UpgradedStateCodec {
@@ -33,6 +34,9 @@ final class UpgradedStateCodec {
         }
       }
     }
+    if (!backlogsOf(turn).stream().allMatch(KeyBacklogTable::isEmpty)) {
+      backlogsOf(turn).forEach(each -> each.write(out));
+    }
     return out.toByteArray();
   }
 
@@ -48,6 +52,9 @@ final class UpgradedStateCodec {
         each.overdue = in.bool();
       }
       cursorsOf(topic).forEach(cursor -> restore(in, cursor, sessions));
+    }
+    if (in.remaining() > 0) {
+      backlogsOf(turn).forEach(each -> each.restore(in));
     }
     in.expectEnd();
   }
@@ -70,6 +77,13 @@ final class UpgradedStateCodec {
   private static List<BrokerSubscription> subscriptionsOf(Map<String, BrokerSession> sessions) {
     return sessions.values().stream()
         .flatMap(each -> each.subscriptions.values().stream())
+        .toList();
+  }
+
+  private static List<KeyBacklogTable> backlogsOf(Turn turn) {
+    return turn.topics.values().stream()
+        .flatMap(topic -> cursorsOf(topic).stream())
+        .map(cursor -> cursor.backlogs)
         .toList();
   }
 
