@@ -21,6 +21,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Messages that are stored together are delivered as one run, and still have their own fates. */
 class DeliveryRunsTest {
@@ -173,9 +175,11 @@ class DeliveryRunsTest {
     assertThat(handled).hasSize(20);
   }
 
-  @Test
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
   @Timeout(120)
-  void acknowledgements_leave_while_a_later_call_of_the_run_blocks() throws Exception {
+  void acknowledgements_leave_while_a_later_call_of_the_run_blocks(boolean drains)
+      throws Exception {
     CountDownLatch blocked = new CountDownLatch(1);
     CountDownLatch released = new CountDownLatch(1);
     Subscriber subscriber =
@@ -185,13 +189,14 @@ class DeliveryRunsTest {
             released.await();
           }
         };
-    // Without the extension of deliveries, only the timer of the run can send them.
+    // The checks of the time limit would send them too.
     Redelivery patient = ONE.redelivery().withAckTimeout(Duration.ofDays(1));
+    BusOptions options =
+        BusOptions.defaults().withAcknowledgeDelay(Duration.ofMillis(drains ? 200 : 10));
     try (Environment real = Environment.real(EnvironmentOptions.of(NodeId.of("n"), "test"));
-        MessageBus local =
-            MessageBus.open(real, Broker.openInMemory(real, "main"), BusOptions.defaults())) {
+        MessageBus local = MessageBus.open(real, Broker.openInMemory(real, "main"), options)) {
       local.create("t", ONE.withRedelivery(patient)).get();
-      local.subscribe("t", GROUP, subscriber).get();
+      Subscription subscription = local.subscribe("t", GROUP, subscriber).get();
       local.publish("t", Message.of("first")).get();
       awaitLag(local, 0);
       // The bus's own loop takes all ten as one batch.
@@ -200,11 +205,13 @@ class DeliveryRunsTest {
       blocked.await();
 
       try {
+        if (drains) {
+          subscription.drain(Duration.ZERO).get();
+        }
         awaitLag(local, 3);
       } finally {
         released.countDown();
       }
-      awaitLag(local, 0);
     }
   }
 

@@ -635,6 +635,10 @@ final class BusSubscription implements Subscription {
   void end(String reason) {
     if (ended.compareAndSet(false, true)) {
       open = false;
+      if (runs != null) {
+        // The subscription may have to leave before the running call returns.
+        runs.flush();
+      }
       enqueue(new Closed(reason));
     }
   }

@@ -57,12 +57,17 @@ final class RunHandler {
     }
   }
 
-  private void look() {
-    watched.set(false);
+  /** Any thread: acknowledges the handled deliveries now, even if a call is running. */
+  void flush() {
     HeldRun run = current;
     if (run != null) {
       run.detach(true);
     }
+  }
+
+  private void look() {
+    watched.set(false);
+    flush();
     // A simulation makes the calls of a run at once, but wakes the settler only after their time.
     bus.settler().drain();
   }
