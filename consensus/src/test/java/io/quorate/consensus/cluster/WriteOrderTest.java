@@ -86,6 +86,56 @@ class WriteOrderTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void puts_keep_their_order_when_a_full_disk_gets_room_again(boolean remote) {
+    ConsistentStore<String, Long> store = storeOnFullDisks(remote);
+    List<CompletableFuture<Long>> puts = new ArrayList<>();
+    for (long position = 1; position <= 3_000; position++) {
+      puts.add(store.put("position", position));
+      nodes.simulation.run(Duration.ofMillis(1));
+      if (position == 300) {
+        freeDisks();
+      }
+    }
+
+    assertThat(puts.stream().map(nodes::await).toList()).isSorted();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void a_put_that_a_full_disk_has_refused_does_not_undo_a_later_deletion(boolean remote) {
+    ConsistentStore<String, Long> store = storeOnFullDisks(remote);
+    CompletableFuture<Long> overtaken = store.put("position", 1L);
+    CompletableFuture<Long> other = store.put("other", 1L);
+    nodes.await(store.delete("position"));
+    freeDisks();
+
+    assertThat(nodes.succeeds(other)).isTrue();
+    assertThat(nodes.succeeds(overtaken)).isFalse();
+    assertThat(nodes.await(store.get("position"))).isEmpty();
+  }
+
+  /** Returns the store of a client or a follower, 40 ms from the leader. */
+  private ConsistentStore<String, Long> storeOnFullDisks(boolean remote) {
+    String writer = remote ? "web" : nodes.follower();
+    ConsistentStore<String, Long> store = remote ? nodes.remotePrices("web") : nodes.prices(writer);
+    nodes.await(store.put("position", 0L));
+    nodes.zone("near", "a", "b", "c");
+    nodes.zone("far", writer);
+    nodes.simulation.network().roundTrip("near", "far", Duration.ofMillis(40));
+    List.of("a", "b", "c").forEach(name -> nodes.node(name).disk().freeBytes(0));
+    ConsistentStore<String, byte[]> bulk = nodes.on("a").store("bulk", Codec.STRING, Codec.BYTES);
+    for (int i = 0; nodes.succeeds(bulk.put("file" + i, new byte[100_000])); i++) {
+      assertThat(i).isLessThan(1_000);
+    }
+    return store;
+  }
+
+  private void freeDisks() {
+    List.of("a", "b", "c").forEach(name -> nodes.node(name).disk().freeBytes(1L << 40));
+  }
+
   @Test
   void conditional_writes_to_a_sharded_key_wait_beyond_the_timeout_while_their_line_advances() {
     List<CompletableFuture<?>> writes = writeOneKeyOverSlowLinks(100);

@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.raft.apply.SessionExpiredException;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.replica.KeyedCommand;
 import io.quorate.consensus.replica.LateResultCommand;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
@@ -92,6 +93,7 @@ public final class CommandSubmitter<C, R> {
   private final List<PendingCommand<R>> urgent = new ArrayList<>();
 
   private final CommandBatchDelay batchDelay;
+  private final OvertakenCommandFilter<R> overtaken;
 
   /** True if commands have returned to {@link #ready}, behind later ones that were held. */
   private boolean unsorted;
@@ -140,14 +142,6 @@ public final class CommandSubmitter<C, R> {
     long firstSequence();
 
     Optional<NodeId> leader();
-
-    /**
-     * Returns whether this process is outside the group, and so never learns at once that the
-     * leader has changed.
-     */
-    default boolean isOutside() {
-      return false;
-    }
 
     /** The reason why no leader is known, for a caller that has waited for one. */
     default String whyNoLeader() {
@@ -202,6 +196,7 @@ public final class CommandSubmitter<C, R> {
     this.timeoutNanos = options.operationTimeout().toNanos();
     this.ready = SendQueue.forWrites(routes.environment(), routes.scope(), new CommandSender());
     this.batchDelay = new CommandBatchDelay(routes.scope(), this::drain);
+    this.overtaken = new OvertakenCommandFilter<>(codec);
     this.nextSequence = routes.firstSequence();
     this.budget = MemoryBudget.of(routes.environment());
     this.memory = budget.account("waiting commands");
@@ -240,6 +235,8 @@ public final class CommandSubmitter<C, R> {
       operation.urgent = late.isUrgent();
       operation.ofLease = late.isOfLease();
     }
+    operation.mayOvertake =
+        command instanceof KeyedCommand keyed && !operation.ofLease && keyed.frees();
     String refusal = takeRoom(operation, frees || operation.ofLease || operations.isClosed());
     if (refusal.isEmpty()) {
       operations.submit(operation);
@@ -437,7 +434,7 @@ public final class CommandSubmitter<C, R> {
       if (operation.session == session) {
         session = 0;
       }
-      operation.sequence = nextSequence++;
+      number(operation);
       operations.add(operation);
     }
     enqueue(operation);
@@ -459,10 +456,17 @@ public final class CommandSubmitter<C, R> {
   }
 
   private void begin(List<PendingCommand<R>> arrived) {
-    arrived.forEach(operation -> operation.sequence = nextSequence++);
+    arrived.forEach(this::number);
     arrived.forEach(this::enqueue);
     batchDelay.arrived(arrived.size(), ready.expectedNanos() / 2, routes.syncNanos());
     proceed();
+  }
+
+  private void number(PendingCommand<R> operation) {
+    operation.sequence = nextSequence++;
+    if (operation.mayOvertake) {
+      overtaken.add(operation);
+    }
   }
 
   private void enqueue(PendingCommand<R> operation) {
@@ -486,7 +490,9 @@ public final class CommandSubmitter<C, R> {
       send(sending);
     }
     ready.drain();
-    if (operations.oldest() != null) {
+    PendingCommand<R> oldest = operations.oldest();
+    overtaken.dropThrough(oldest == null ? Long.MAX_VALUE : oldest.sequence);
+    if (oldest != null) {
       routes.awake();
     }
   }
@@ -547,12 +553,11 @@ public final class CommandSubmitter<C, R> {
     @Override
     public boolean isReady() {
       boolean isReady =
-          (ready.isHeld() || !batchDelay.holds(ready.bytes()))
-              && canSend()
-              && (!routes.isOutside() || keepsOrder());
+          (ready.isHeld() || !batchDelay.holds(ready.bytes())) && canSend() && keepsOrder();
       if (isReady && unsorted) {
         List<PendingCommand<R>> all = ready.removeAll();
         all.sort(Comparator.comparingLong(operation -> operation.sequence));
+        overtaken.failOvertaken(all);
         all.forEach(ready::add);
         unsorted = false;
       }

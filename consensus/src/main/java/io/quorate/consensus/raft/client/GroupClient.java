@@ -372,11 +372,6 @@ public final class GroupClient<C, R> {
     }
 
     @Override
-    public boolean isOutside() {
-      return true;
-    }
-
-    @Override
     public String whyNoLeader() {
       return router.whyNoAnswer();
     }

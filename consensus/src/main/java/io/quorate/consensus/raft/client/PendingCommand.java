@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.client;
 
 import io.quorate.consensus.raft.apply.ProposalCallback;
+import io.quorate.consensus.replica.KeyedCommand;
 import io.quorate.consensus.replica.LateResultCommand;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
@@ -28,6 +29,9 @@ public final class PendingCommand<R> extends InFlightTable.Operation
 
   /** See {@link LateResultCommand#isOfLease}. */
   boolean ofLease;
+
+  /** See {@link KeyedCommand#frees}. */
+  boolean mayOvertake;
 
   public long session;
   public long sequence;

@@ -1,16 +1,11 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.apply.LocalGroupConfig;
-import io.quorate.consensus.raft.apply.ProposalCallback;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.consensus.raft.storage.JournalDriver;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,37 +34,18 @@ final class CommandAdmission<C, R> {
     this.memory = state.node().memory();
   }
 
-  /** Passes the commands for which there is room to {@code append}, and refuses the others. */
-  void admit(
-      List<Proposal> batch,
-      List<? extends ProposalCallback<R>> completions,
-      BiConsumer<List<Proposal>, List<? extends ProposalCallback<R>>> append) {
+  /** The reason why there is no room for more data; empty if there is room. */
+  String shortage() {
     String shortage =
         journal.isFull() ? JournalDriver.FULL + FullDiskTracker.REMEDY : memory.shortage();
     if (shortage.isEmpty()) {
       shortage = others.get();
     }
-    if (shortage.isEmpty()) {
-      append.accept(batch, completions);
-      return;
-    }
-    RefusedException refused = new RefusedException(self + ": " + shortage);
-    List<Proposal> admitted = new ArrayList<>();
-    List<ProposalCallback<R>> waiting = new ArrayList<>();
-    for (int i = 0; i < batch.size(); i++) {
-      if (frees(batch.get(i))) {
-        admitted.add(batch.get(i));
-        waiting.add(completions.get(i));
-      } else {
-        completions.get(i).failed(refused);
-      }
-    }
-    if (!admitted.isEmpty()) {
-      append.accept(admitted, waiting);
-    }
+    return shortage.isEmpty() ? "" : self + ": " + shortage;
   }
 
-  private boolean frees(Proposal proposal) {
+  /** Returns whether {@code proposal} is accepted during a {@link #shortage}. */
+  boolean frees(Proposal proposal) {
     if (proposal.kind() != RaftEntry.COMMAND) {
       // A client needs a session before it can delete data.
       return proposal.kind() == RaftEntry.SESSION;

@@ -18,8 +18,11 @@ import io.quorate.core.codec.ByteReader;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 
 /**
  * The commands that this node puts into the log as a leader, from their admission until the applier
@@ -42,6 +45,9 @@ final class ProposalPipeline<C, R> {
 
   /** The callers of the batch that the core is deciding on; null outside such a step. */
   private List<? extends ProposalCallback<R>> proposing;
+
+  /** The batch that the core is deciding on; empty outside such a step. */
+  private List<Proposal> proposed = List.of();
 
   /** The commands that form the next batch, and their callers. */
   private List<Proposal> gathered = new ArrayList<>();
@@ -71,9 +77,7 @@ final class ProposalPipeline<C, R> {
     if (obstacle.isEmpty()) {
       return false;
     }
-    if (journal.isBehind()) {
-      order.refused(batch, state.nowNanos());
-    }
+    batch.forEach(each -> holdBehind(each, obstacle));
     refuse(completions, obstacle);
     return true;
   }
@@ -152,28 +156,43 @@ final class ProposalPipeline<C, R> {
     if (journal.isFull()) {
       findAbleLeader();
     }
-    if (order.isOpen(state.nowNanos())) {
-      admission.admit(batch, completions, this::append);
+    String shortage = admission.shortage();
+    if (!shortage.isEmpty()) {
+      appendSome(
+          batch, completions, each -> admission.frees(each) ? "" : holdBehind(each, shortage));
+    } else if (order.isOpen(state.nowNanos())) {
+      append(batch, completions);
     } else {
-      admitInOrder(batch, completions);
+      appendSome(batch, completions, order::refusal);
     }
   }
 
-  private void admitInOrder(List<Proposal> batch, List<ProposalCallback<R>> completions) {
+  /** Keeps the later commands of a session behind {@code refused}. Returns {@code reason}. */
+  private String holdBehind(Proposal refused, String reason) {
+    order.refused(refused, reason, state.nowNanos());
+    return reason;
+  }
+
+  /** Appends the commands for which {@code refusal} is empty, and refuses the others. */
+  private void appendSome(
+      List<Proposal> batch,
+      List<ProposalCallback<R>> completions,
+      Function<Proposal, String> refusal) {
     List<Proposal> admitted = new ArrayList<>();
     List<ProposalCallback<R>> waiting = new ArrayList<>();
-    List<ProposalCallback<R>> overtaking = new ArrayList<>();
+    Map<String, List<ProposalCallback<R>>> refused = new TreeMap<>();
     for (int i = 0; i < batch.size(); i++) {
-      if (order.admits(batch.get(i))) {
+      String reason = refusal.apply(batch.get(i));
+      if (reason.isEmpty()) {
         admitted.add(batch.get(i));
         waiting.add(completions.get(i));
       } else {
-        overtaking.add(completions.get(i));
+        refused.computeIfAbsent(reason, first -> new ArrayList<>()).add(completions.get(i));
       }
     }
-    refuse(overtaking, state.self() + ": " + JournalDriver.BEHIND);
+    refused.forEach((reason, callers) -> refuse(callers, reason));
     if (!admitted.isEmpty()) {
-      admission.admit(admitted, waiting, this::append);
+      append(admitted, waiting);
     }
   }
 
@@ -213,6 +232,7 @@ final class ProposalPipeline<C, R> {
 
   private void append(List<Proposal> batch, List<? extends ProposalCallback<R>> completions) {
     proposing = completions;
+    proposed = batch;
     state.step(new Input.Propose(forThisLog(batch), state.nowNanos()));
   }
 
@@ -250,14 +270,17 @@ final class ProposalPipeline<C, R> {
     if (proposing != null) {
       awaiting.add(firstIndex, term, proposing);
       proposing = null;
+      proposed = List.of();
     }
   }
 
   /** The core has neither written nor sent the proposed batch. */
   void refused(String reason) {
     if (proposing != null) {
+      proposed.forEach(each -> holdBehind(each, reason));
       refuse(proposing, reason);
       proposing = null;
+      proposed = List.of();
     }
   }
 

@@ -2,19 +2,17 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.core.RaftEntry;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
- * Keeps a session's commands from overtaking one that the leader has refused because its disk was
- * behind. The sender repeats that command, which would then overwrite the later ones. Owned by the
- * group's loop.
+ * Keeps a session's commands from overtaking one that the leader has refused. The sender repeats
+ * that command, which would then overwrite the later ones. Owned by the group's loop.
  */
 final class RefusedCommandGate {
-  /** The oldest refused command of a session, and the time of the session's last refusal. */
-  private record Gap(long sequence, long refusedNanos) {}
+  /** The oldest refused command of a session, and the reason and time of its last refusal. */
+  private record Gap(long sequence, String reason, long refusedNanos) {}
 
   private final Map<Long, Gap> gaps = new TreeMap<>();
   private final long timeoutNanos;
@@ -31,16 +29,17 @@ final class RefusedCommandGate {
     this.isUrgent = isUrgent;
   }
 
-  /** Closes the gate behind the commands of {@code batch}. */
-  void refused(List<Proposal> batch, long nowNanos) {
-    expire(nowNanos);
-    for (Proposal proposal : batch) {
-      if (isOrdered(proposal)) {
-        gaps.merge(
-            proposal.session(),
-            new Gap(proposal.sequence(), nowNanos),
-            (former, next) -> new Gap(Math.min(former.sequence(), next.sequence()), nowNanos));
-      }
+  /** Closes the gate behind {@code proposal}. */
+  void refused(Proposal proposal, String reason, long nowNanos) {
+    Gap former = gaps.get(proposal.session());
+    if (former == null) {
+      expire(nowNanos);
+    }
+    boolean isBehindFormer = former != null && former.sequence() <= proposal.sequence();
+    if (isBehindFormer && former.sequence() >= proposal.lowestPending()) {
+      gaps.put(proposal.session(), new Gap(former.sequence(), reason, nowNanos));
+    } else if (isOrdered(proposal)) {
+      gaps.put(proposal.session(), new Gap(proposal.sequence(), reason, nowNanos));
     }
   }
 
@@ -50,18 +49,21 @@ final class RefusedCommandGate {
     return gaps.isEmpty();
   }
 
-  /** Returns whether {@code proposal} overtakes no refused command. Call this in arrival order. */
-  boolean admits(Proposal proposal) {
+  /**
+   * The reason why the command that {@code proposal} would overtake was refused; empty if there is
+   * no such command. Call this in arrival order.
+   */
+  String refusal(Proposal proposal) {
     Gap gap = gaps.get(proposal.session());
     if (gap == null || proposal.sequence() < gap.sequence() || !isOrdered(proposal)) {
-      return true;
+      return "";
     }
     // The sender may have abandoned the refused command, and then continues with its oldest one.
-    boolean isNext = proposal.sequence() == Math.max(gap.sequence(), proposal.lowestPending());
-    if (isNext) {
+    if (proposal.sequence() == Math.max(gap.sequence(), proposal.lowestPending())) {
       gaps.remove(proposal.session());
+      return "";
     }
-    return isNext;
+    return gap.reason();
   }
 
   private boolean isOrdered(Proposal proposal) {

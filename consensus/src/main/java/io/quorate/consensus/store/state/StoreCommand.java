@@ -2,6 +2,7 @@ package io.quorate.consensus.store.state;
 
 import static io.quorate.core.codec.ByteWriter.varintBytes;
 
+import io.quorate.consensus.replica.KeyedCommand;
 import io.quorate.consensus.replica.LateResultCommand;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * A conditional write: applies the first list of changes if all conditions hold, and otherwise the
@@ -25,7 +27,7 @@ public record StoreCommand(
     List<StoreMutation> otherwise,
     long logId,
     boolean evenIfFull)
-    implements LateResultCommand {
+    implements LateResultCommand, KeyedCommand {
   public static final long ANY_LOG = -1;
 
   private static final long OUTAGE_MILLIS = 60_000;
@@ -207,11 +209,17 @@ public record StoreCommand(
     return wanted == ANY_LOG || wanted == logId ? command : VOID;
   }
 
+  @Override
+  public List<byte[]> writtenKeys() {
+    return Stream.concat(changes.stream(), otherwise.stream()).map(StoreMutation::key).toList();
+  }
+
   /**
    * Returns whether this command deletes values only, or renews a value that has a time to live,
    * such as a lock. Such commands must succeed even if there is no room for other commands.
    */
-  boolean frees() {
+  @Override
+  public boolean frees() {
     if (evenIfFull) {
       return true;
     }

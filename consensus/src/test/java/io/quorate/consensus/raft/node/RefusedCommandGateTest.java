@@ -3,7 +3,6 @@ package io.quorate.consensus.raft.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.core.Proposal;
-import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -19,29 +18,30 @@ class RefusedCommandGateTest {
 
   @BeforeEach
   void refuse() {
-    gate.refused(List.of(write(5, 3), write(6, 3)), 0);
+    gate.refused(write(5, 3), "busy", 0);
+    gate.refused(write(6, 3), "busy", 0);
   }
 
   @Test
   void later_commands_pass_only_after_the_oldest_refused_one() {
-    assertThat(gate.admits(write(4, 3))).isTrue();
-    assertThat(gate.admits(write(6, 3))).isFalse();
-    assertThat(gate.admits(write(5, 3))).isTrue();
-    assertThat(gate.admits(write(6, 3))).isTrue();
+    assertThat(gate.refusal(write(4, 3))).isEmpty();
+    assertThat(gate.refusal(write(6, 3))).isEqualTo("busy");
+    assertThat(gate.refusal(write(5, 3))).isEmpty();
+    assertThat(gate.refusal(write(6, 3))).isEmpty();
   }
 
   @Test
   void urgent_commands_and_other_sessions_pass_without_opening_the_gate() {
-    assertThat(gate.admits(Proposal.command(1, 8, 3, new byte[1]))).isTrue();
-    assertThat(gate.admits(Proposal.command(2, 8, 3, new byte[0]))).isTrue();
-    assertThat(gate.admits(write(7, 3))).isFalse();
+    assertThat(gate.refusal(Proposal.command(1, 8, 3, new byte[1]))).isEmpty();
+    assertThat(gate.refusal(Proposal.command(2, 8, 3, new byte[0]))).isEmpty();
+    assertThat(gate.refusal(write(7, 3))).isEqualTo("busy");
   }
 
   @Test
   void a_sender_that_has_abandoned_the_refused_command_continues_with_its_oldest() {
-    assertThat(gate.admits(write(7, 6))).isFalse();
-    assertThat(gate.admits(write(6, 6))).isTrue();
-    assertThat(gate.admits(write(7, 6))).isTrue();
+    assertThat(gate.refusal(write(7, 6))).isEqualTo("busy");
+    assertThat(gate.refusal(write(6, 6))).isEmpty();
+    assertThat(gate.refusal(write(7, 6))).isEmpty();
   }
 
   @Test
