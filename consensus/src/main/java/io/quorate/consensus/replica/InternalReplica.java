@@ -90,6 +90,12 @@ public interface InternalReplica<C, R> {
   /** The bytes of this node's commands that may be in flight; further ones wait. Thread-safe. */
   long windowBytes();
 
+  /**
+   * Returns whether the committed entry at {@code index} is known to be older than all calls of
+   * this process, because an earlier process wrote it to this node's disk. Thread-safe.
+   */
+  boolean isFromEarlierProcess(long index);
+
   /** The size of the largest command. */
   int maxCommandBytes();
 

@@ -94,6 +94,42 @@ class WatchStartTest {
   }
 
   @Test
+  void watches_of_members_that_all_restart_report_no_write_of_their_former_lives() {
+    for (long job = 0; job < 20; job++) {
+      nodes.await(nodes.prices("a").put("old" + job, job));
+      nodes.await(nodes.files("a").put("old" + job, new byte[1]));
+    }
+    nodes.pass(60);
+    List<String> members = List.of("a", "b", "c");
+    members.forEach(name -> nodes.node(name).crash());
+    List<String> keys = new ArrayList<>();
+    List<String> files = new ArrayList<>();
+    for (String name : members) {
+      nodes.application =
+          cluster -> {
+            nodes.openFiles(cluster);
+            cluster
+                .store("prices", Codec.STRING, Codec.LONG)
+                .watch(WatchOptions.all(), event -> keys.add(keyOf(event)));
+            nodes.files(name).watch(WatchOptions.all(), event -> files.add(keyOf(event)));
+          };
+      nodes.start(name);
+      nodes.pass(20);
+    }
+    nodes.await(nodes.prices("a").put("new", 1L));
+    nodes.await(nodes.files("a").put("new", new byte[1]));
+    nodes.pass(1);
+
+    assertThat(keys).containsExactly("new", "new", "new");
+    // Shards are read from other processes, which cannot date their files.
+    assertThat(files).containsOnly("gap", "new").endsWith("new", "new", "new");
+  }
+
+  private static String keyOf(StoreEvent<String, ?> event) {
+    return event instanceof StoreEvent.Put<String, ?> put ? put.key() : "gap";
+  }
+
+  @Test
   void a_copy_is_complete_when_ready_and_loses_a_key_that_was_deleted_during_a_gap() {
     ConsistentStore<String, Long> writer = nodes.prices(nodes.leader());
     nodes.await(writer.put("mug", 1L));

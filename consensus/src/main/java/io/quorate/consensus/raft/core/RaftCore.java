@@ -99,6 +99,11 @@ public final class RaftCore {
     return state.applying.nextIndex() <= state.commitIndex;
   }
 
+  /** The index up to which the log still has the entries that this core started with. */
+  public long loadedIndex() {
+    return state.loadedIndex;
+  }
+
   /** This node with the id of its directory. */
   public MemberIncarnation member() {
     return state.member;

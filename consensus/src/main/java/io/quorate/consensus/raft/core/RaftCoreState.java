@@ -40,6 +40,10 @@ public final class RaftCoreState {
   NodeId leader;
 
   long commitIndex;
+
+  /** The entries up to this index are those that the node found on its disk. */
+  long loadedIndex;
+
   private long uncommittedBytes;
   private long reportedConfiguration = -1;
 
@@ -59,6 +63,7 @@ public final class RaftCoreState {
     this.vote = vote;
     this.out = new Outbox(log.lastIndex());
     this.commitIndex = log.baseIndex();
+    this.loadedIndex = log.lastIndex();
     this.uncommittedBytes = log.heapBytes();
     this.applying = new ApplyWindow(options, log, out);
   }
@@ -118,6 +123,7 @@ public final class RaftCoreState {
     }
     uncommittedBytes -= log.heapBytes(index, log.lastIndex() + 1);
     log.truncateFrom(index);
+    loadedIndex = Math.min(loadedIndex, index - 1);
     out.truncatedFrom(index);
   }
 
@@ -130,6 +136,7 @@ public final class RaftCoreState {
     } else {
       requireNoDataOfSingleNode();
       log.reset(mark);
+      loadedIndex = Math.min(loadedIndex, commitIndex);
       out.reset(mark);
       uncommittedBytes = 0;
     }

@@ -34,10 +34,14 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   private final LocalRequestRouter<C, R> requestRouter;
   private final PublishedGroupStatus<C, R> publishedStatus;
 
+  /** True if this process had the group open before. */
+  private final boolean reopened;
+
   GroupReplica(
       GroupState<C, R> state,
       LocalRequestRouter<C, R> requestRouter,
-      PublishedGroupStatus<C, R> publishedStatus) {
+      PublishedGroupStatus<C, R> publishedStatus,
+      boolean reopened) {
     RaftNodeResources node = state.node();
     this.environment = node.environment();
     this.group = state.name();
@@ -47,6 +51,7 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
     this.state = state;
     this.requestRouter = requestRouter;
     this.publishedStatus = publishedStatus;
+    this.reopened = reopened;
   }
 
   @Override
@@ -67,6 +72,11 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   @Override
   public String directory() {
     return SnapshotFiles.directory(group);
+  }
+
+  @Override
+  public boolean isFromEarlierProcess(long index) {
+    return !reopened && publishedStatus.wasLoaded(index);
   }
 
   @Override

@@ -39,6 +39,9 @@ public final class PublishedGroupStatus<C, R> {
   /** The commit index at the end of the last backlog, see {@link RaftCore#hasBacklog}. */
   private volatile long backlogIndex;
 
+  /** See {@link RaftCore#loadedIndex}; the maximum until the core exists. */
+  private volatile long loadedIndex = Long.MAX_VALUE;
+
   /** The digest of the {@link GroupRoster} of {@link #status}; empty until it is needed. */
   private OptionalInt rosterDigest = OptionalInt.empty();
 
@@ -107,10 +110,20 @@ public final class PublishedGroupStatus<C, R> {
     return applier.appliedIndex() >= Math.max(index, backlogIndex);
   }
 
+  /**
+   * Returns whether the committed entry at {@code index} came from this node's disk. Any thread.
+   */
+  boolean wasLoaded(long index) {
+    return index <= loadedIndex;
+  }
+
   /** Call this before any effect of the last step becomes visible. */
   void stepped(RaftCore core) {
     if (core.hasBacklog()) {
       backlogIndex = core.commitIndex();
+    }
+    if (loadedIndex != core.loadedIndex()) {
+      loadedIndex = core.loadedIndex();
     }
     Lease next = core.lease();
     Lease last = lease;

@@ -71,6 +71,9 @@ public final class RaftGroupHost {
   /** Groups whose data is being deleted. */
   private final Set<String> deleting = new ConcurrentSkipListSet<>();
 
+  /** Groups that this host has closed, and whose data is still on the disk. */
+  private final Set<String> closedGroups = new ConcurrentSkipListSet<>();
+
   private volatile boolean closed;
 
   /** Completes when the endpoint is open. */
@@ -236,7 +239,11 @@ public final class RaftGroupHost {
     }
     if (group.machine() instanceof InternalStateMachine<C, R> own) {
       own.joined(
-          new GroupReplica<>(driver.state(), driver.requestRouter(), driver.publishedStatus()));
+          new GroupReplica<>(
+              driver.state(),
+              driver.requestRouter(),
+              driver.publishedStatus(),
+              closedGroups.contains(group.name())));
     }
     joined.whenComplete((done, error) -> onLoop(() -> add(group, driver)));
     return driver;
@@ -266,7 +273,13 @@ public final class RaftGroupHost {
                     .thenRunAsync(() -> recordDeletion(group, random), node.blocking())
                     .thenComposeAsync(done -> deleteLog(group), loop)
                     .thenRunAsync(snapshots::deleteAll, node.blocking()));
-    deleted.whenComplete((done, error) -> deleting.remove(group));
+    deleted.whenComplete(
+        (done, error) -> {
+          if (error == null) {
+            closedGroups.remove(group);
+          }
+          deleting.remove(group);
+        });
     return ReplyFuture.of(environment, deleted);
   }
 
@@ -315,6 +328,9 @@ public final class RaftGroupHost {
   }
 
   public void remove(String group, RaftDriver<?, ?> driver) {
+    if (options.durable()) {
+      closedGroups.add(group);
+    }
     running.remove(group, driver);
     onLoop(
         () -> {

@@ -238,7 +238,7 @@ public final class LocalAccess implements StoreAccess {
 
   @Override
   public CompletableFuture<Optional<IndexAges>> indexAges() {
-    return node.read(replica -> Optional.of(replica.indexAges()), Read.LOCAL);
+    return node.read(replica -> Optional.of(replica.indexAges().inSameProcess()), Read.LOCAL);
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.FinalFailureClassifier;
+import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
@@ -58,10 +59,16 @@ public final class StoreQueries {
         .thenApply(
             ages -> {
               long elapsedNanos = access.environment().clock().monotonicNanos() - calledNanos;
-              return ages.map(its -> Math.max(known, its.olderThan(elapsedNanos)))
-                  .map(before -> new WatchStart(before + 1, true))
+              return ages.map(its -> watchStart(its, known, elapsedNanos))
                   .orElse(new WatchStart(presentIndex + 1, false));
             });
+  }
+
+  /** Writes of an unknown age are reported as a gap, since a listener may already have had them. */
+  private static WatchStart watchStart(IndexAges ages, long knownIndex, long elapsedNanos) {
+    long before = Math.max(knownIndex, ages.olderThan(elapsedNanos));
+    return new WatchStart(
+        Math.max(before, ages.inheritedIndex()) + 1, before >= ages.inheritedIndex());
   }
 
   /** An index, and the identity of its log. */

@@ -10,7 +10,8 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Log time never advances faster than a leader's clock. A write is therefore at least as old as
  * the log time from its entry to the newest entry, plus the time since that entry was applied. This
- * holds even while a replica replays its log.
+ * holds even while a replica replays its log. Log time stands still without a leader, so the
+ * entries of an earlier process may be far older.
  */
 final class IndexTimeline {
   private static final int MAX_MARKS = 48;
@@ -29,6 +30,14 @@ final class IndexTimeline {
 
   /** The time at which the newest entry was applied. */
   private long latestNanos;
+
+  /** The newest change that an earlier process has stored; 0 if there is none. */
+  private long inheritedIndex;
+
+  /** Records that an earlier process has stored all changes up to {@code index}. */
+  void inherited(long index) {
+    inheritedIndex = index;
+  }
 
   /** Records an entry, after which {@code index} is the index of the newest change. */
   void applied(long index, long timeMillis, long nowNanos) {
@@ -66,6 +75,7 @@ final class IndexTimeline {
   /** Discards all marks, since the state is replaced. */
   void clear() {
     count = 0;
+    inheritedIndex = 0;
   }
 
   IndexAges ages(long nowNanos) {
@@ -76,6 +86,6 @@ final class IndexTimeline {
       long nanos = nowNanos - latestNanos + TimeUnit.MILLISECONDS.toNanos(logMillis);
       ages.add(new IndexAges.Age(indexes[i], nanos - nanos / SPARE_PART));
     }
-    return new IndexAges(ages);
+    return new IndexAges(inheritedIndex, ages);
   }
 }

@@ -98,6 +98,13 @@ public final class StoreMachine
     return timeline.ages(nowNanos());
   }
 
+  private void addToTimeline(long logIndex) {
+    timeline.applied(index, timeMillis, nowNanos());
+    if (replica.isFromEarlierProcess(logIndex)) {
+      timeline.inherited(index);
+    }
+  }
+
   private long nowNanos() {
     return replica.environment().clock().monotonicNanos();
   }
@@ -236,7 +243,7 @@ public final class StoreMachine
     this.logId = logId;
     this.timeMillis = timeMillis;
     StoreResult result = StoreCommand.apply(command, this.index, target);
-    timeline.applied(this.index, timeMillis, nowNanos());
+    addToTimeline(index);
     settleLines();
     return result;
   }
@@ -286,7 +293,7 @@ public final class StoreMachine
       remove(key, true);
       removedBytes.addAndGet(2L * (key.length + TOMBSTONE_BYTES));
     }
-    timeline.applied(index, timeMillis, nowNanos());
+    addToTimeline(at.index());
     settleLines();
   }
 
@@ -360,7 +367,7 @@ public final class StoreMachine
   public void restored(Applied at) {
     logId = at.logId();
     timeMillis = at.timeMillis();
-    timeline.applied(index, timeMillis, nowNanos());
+    addToTimeline(at.index());
   }
 
   /** Changes the state for the command at {@link #index}. */
