@@ -14,6 +14,9 @@ import java.util.random.RandomGenerator;
 final class DiskFaultSteps<S> {
   private static final String STAGING = "staging-";
 
+  /** The time in which idle replicas purge their tombstones. */
+  private static final long PURGE_MILLIS = 100_000;
+
   private final SimulatedSite<S> site;
   private final ActiveFaults<S> faults;
   private final SimulatedOperator<S> operator;
@@ -88,16 +91,35 @@ final class DiskFaultSteps<S> {
       ghost.dead = true;
       return;
     }
-    while (site.members.size() < 3) {
-      // Without a second copy, no node could notice that the directory is old.
+    // Without a second copy, no node could notice that the directory is old.
+    rollBack(3, random, () -> site.run(random.nextLong(1_000, 10_000)));
+  }
+
+  /** With more machines than replicas, no peer holds all keys of the restored machine. */
+  void oldSnapshot(RandomGenerator random) {
+    rollBack(
+        5,
+        random,
+        () -> {
+          site.run(random.nextLong(10_000, 20_000));
+          site.loaded = false;
+          site.run(PURGE_MILLIS);
+          site.loaded = true;
+        });
+  }
+
+  /** Returns one of at least {@code members} machines to its state before {@code meanwhile}. */
+  private void rollBack(int members, RandomGenerator random, Runnable meanwhile) {
+    while (site.members.size() < members) {
       operator.changes.add();
     }
     operator.remedies.cure();
     SimulatedMachine<S> victim = SimulatedSite.pick(site.living(), random);
     SimDisk copy = victim.node.copyOfDisk();
     long replicatedNanos = site.life.losses.replicatedNanos();
-    long millis = random.nextLong(1_000, 10_000);
-    site.run(millis);
+    long copiedNanos = site.simulation.nowNanos();
+    meanwhile.run();
+    long millis = (site.simulation.nowNanos() - copiedNanos) / 1_000_000;
     site.eventLog.tell(victim + " starts from a copy of its disk that is " + millis + " ms old");
     faults.disturb();
     victim.node.replaceDisk(copy);

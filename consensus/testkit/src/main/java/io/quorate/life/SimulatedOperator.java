@@ -102,6 +102,7 @@ final class SimulatedOperator<S> {
       case SECOND_CLUSTER, FOREIGN_DIRECTORY ->
           diskFaults.foreignNode(step == Step.SECOND_CLUSTER, random);
       case OLD_DIRECTORY -> diskFaults.oldDirectory(random);
+      case OLD_SNAPSHOT -> diskFaults.oldSnapshot(random);
       case FAILED_SYNC -> suspect = conditions.failSync(random);
       default -> {
         return attempt(step, random);

@@ -92,7 +92,14 @@ public enum Step {
    *
    * @since 0.2.0
    */
-  NEW_DISK_AFTER_PARTITION(0, 10);
+  NEW_DISK_AFTER_PARTITION(0, 10),
+  /**
+   * One of at least five machines returns to a snapshot from before deletions that the other
+   * machines have purged.
+   *
+   * @since 0.4.0
+   */
+  OLD_SNAPSHOT(0, 10);
 
   /** The relative frequency. */
   final int weight;

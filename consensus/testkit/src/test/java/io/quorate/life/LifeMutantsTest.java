@@ -20,8 +20,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Lives must find a bug for each check, and each severe fault that was once released.
  *
  * <p>The severe faults are replacements that lose a closed store, a hung disk that keeps its
- * traffic, and a {@code can-stop} that gives up the only copy. The seed that last found a bug is
- * tried first.
+ * traffic, a {@code can-stop} that gives up the only copy, a watch that begins late, and a snapshot
+ * that revives deleted keys. The seed that last found a bug is tried first.
  */
 class LifeMutantsTest {
   private static final int SEEDS = 100;
@@ -142,7 +142,23 @@ class LifeMutantsTest {
                 "io.quorate.replication.replica.Repair",
                 "table.isUsed() ? strays.share()",
                 "false ? strays.share()"),
-            " ONE_DISK at "));
+            " ONE_DISK at "),
+        new Bug(
+            "consensus",
+            new Mutant(
+                "a watch begins when its query is answered",
+                "io.quorate.consensus.store.access.StoreQueries",
+                "if (knownIndex == presentIndex) {",
+                "if (true) {"),
+            "order: a watch has missed"),
+        new Bug(
+            "replication",
+            new Mutant(
+                "a snapshot passes for the present directory",
+                "io.quorate.replication.replica.GenerationExchange",
+                "advanced = generations.advance();",
+                ""),
+            "is wrong in"));
   }
 
   static Stream<Named<Bug>> bugs() {

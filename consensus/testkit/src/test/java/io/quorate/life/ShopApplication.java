@@ -32,6 +32,7 @@ final class ShopApplication implements Application<Shop> {
   private final StoresWorkload stores;
   private final OrdersWorkload orders;
   private final LocksWorkload locks;
+  private final WatchesWorkload watches;
   private final ModelsWorkload models;
 
   /** Present in one of four lives. */
@@ -53,6 +54,7 @@ final class ShopApplication implements Application<Shop> {
         Optional.of(new PartnerWorkload(life, orders::nextOrder))
             .filter(any -> life.seed() % 4 == 3);
     this.locks = new LocksWorkload(life);
+    this.watches = new WatchesWorkload(life);
     this.models = new ModelsWorkload(life);
     this.training = Optional.of(new TrainingWorkload(life)).filter(any -> life.seed() % 4 == 1);
   }
@@ -63,6 +65,7 @@ final class ShopApplication implements Application<Shop> {
     locks.open(shop, end -> OrdersWorkload.read(shop, end));
     cluster.ready().thenRun(() -> orders.open(shop));
     cluster.ready().thenRun(() -> parcels.open(shop));
+    watches.work(shop);
     partner.ifPresent(client -> client.open(cluster.environment()));
     training.ifPresent(job -> job.open(cluster));
     return shop;
@@ -102,7 +105,7 @@ final class ShopApplication implements Application<Shop> {
     return switch (random.nextInt(shop.models.isPresent() ? 12 : 10)) {
       case 10, 11 -> models.work(shop, random);
       case 0 -> locks.work(shop);
-      case 1 -> parcels.work(shop);
+      case 1 -> CompletableFuture.allOf(parcels.work(shop), watches.work(shop));
       case 2, 3 -> orders.work(shop, random);
       default -> stores.work(shop, random);
     };
@@ -119,6 +122,7 @@ final class ShopApplication implements Application<Shop> {
   @Override
   public CompletableFuture<?> check(Shop shop) {
     locks.check();
+    watches.check(shop);
     return CompletableFuture.allOf(
         stores.check(shop),
         orders.check(shop),
