@@ -209,3 +209,50 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: members }
             exp_annotations: { summary: "only 0 nodes of members report, fewer than within the last hour" }
+  - interval: 1m
+    input_series:
+      - { series: 'store_calls_total{kind="quorum", store="bad"}', values: '0+1000x30' }
+      - { series: 'store_calls_total{kind="quorum", store="good"}', values: '0+1000x30' }
+      - { series: 'store_call_failures_total{kind="quorum", store="bad"}', values: '0+20x30' }
+      - { series: 'store_call_failures_total{kind="quorum", store="good"}', values: '0+5x30' }
+      - { series: 'store_call_latency_nanos_bucket{kind="quorum", store="bad", le="67108863"}', values: '0+900x30' }
+      - { series: 'store_call_latency_nanos_bucket{kind="quorum", store="bad", le="268435455"}', values: '0+1000x30' }
+      - { series: 'store_call_latency_nanos_bucket{kind="quorum", store="bad", le="+Inf"}', values: '0+1000x30' }
+      - { series: 'store_call_latency_nanos_bucket{kind="quorum", store="good", le="67108863"}', values: '0+1000x30' }
+      - { series: 'store_call_latency_nanos_bucket{kind="quorum", store="good", le="268435455"}', values: '0+1000x30' }
+      - { series: 'store_call_latency_nanos_bucket{kind="quorum", store="good", le="+Inf"}', values: '0+1000x30' }
+      - { series: 'resilience_guard_timed_total{name="bad"}', values: '0+1000x30' }
+      - { series: 'resilience_guard_timed_slow_total{name="bad", over="1000ms"}', values: '0+20x30' }
+      - { series: 'resilience_guard_timed_total{name="good"}', values: '0+1000x30' }
+      - { series: 'resilience_guard_timed_slow_total{name="good", over="1000ms"}', values: '0+5x30' }
+      - { series: 'resilience_breaker_state{name="bad", instance="n1"}', values: '1x30' }
+      - { series: 'resilience_breaker_state{name="good", instance="n1"}', values: '0x30' }
+      - { series: 'resilience_breaker_state{name="forced", instance="n1"}', values: '4x30' }
+      - { series: 'resilience_balancer_availability{name="bad", instance="n1"}', values: '0.3x30' }
+      - { series: 'resilience_balancer_availability{name="good", instance="n1"}', values: '0.7x30' }
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: QuorateStoreErrors
+        exp_alerts:
+          - exp_labels: { severity: page, kind: quorum, store: bad }
+            exp_annotations: { summary: "over 1 % of the calls to quorum bad fail" }
+      - eval_time: 25m
+        alertname: QuorateStoreSlow
+        exp_alerts:
+          - exp_labels: { severity: ticket, kind: quorum, store: bad }
+            exp_annotations: { summary: "over 1 % of the calls to quorum bad take over 100 ms" }
+      - eval_time: 25m
+        alertname: QuorateGuardSlow
+        exp_alerts:
+          - exp_labels: { severity: ticket, name: bad }
+            exp_annotations: { summary: "over 1 % of the calls of guard bad take over a second" }
+      - eval_time: 25m
+        alertname: QuorateBreakerOpen
+        exp_alerts:
+          - exp_labels: { severity: page, name: bad, instance: n1 }
+            exp_annotations: { summary: "breaker bad on n1 refuses calls" }
+      - eval_time: 25m
+        alertname: QuorateFewReplicas
+        exp_alerts:
+          - exp_labels: { severity: page, name: bad, instance: n1 }
+            exp_annotations: { summary: "balancer bad on n1 has lost over half of its capacity" }

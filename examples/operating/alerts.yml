@@ -115,3 +115,29 @@ groups:
         expr: sum by (model) (increase(model_rollbacks_total[15m]) > 0 or (model_rollbacks_total unless model_rollbacks_total offset 15m)) > 0
         labels: { severity: ticket }
         annotations: { summary: "a version of model {{ $labels.model }} was rolled back" }
+      - alert: QuorateStoreErrors
+        expr: sum by (kind, store) (rate(store_call_failures_total[5m])) / sum by (kind, store) (rate(store_calls_total[5m])) > 0.01
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "over 1 % of the calls to {{ $labels.kind }} {{ $labels.store }} fail" }
+      - alert: QuorateStoreSlow
+        expr: histogram_quantile(0.99, sum by (le, kind, store) (rate(store_call_latency_nanos_bucket[5m]))) > 1e8
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "over 1 % of the calls to {{ $labels.kind }} {{ $labels.store }} take over 100 ms" }
+      - alert: QuorateGuardSlow
+        expr: sum by (name) (rate(resilience_guard_timed_slow_total{over="1000ms"}[5m])) / sum by (name) (rate(resilience_guard_timed_total[5m])) > 0.01
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "over 1 % of the calls of guard {{ $labels.name }} take over a second" }
+      - alert: QuorateBreakerOpen
+        # A breaker that keeps failing its probes alternates between open and half-open.
+        expr: resilience_breaker_state > 0 < 3
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "breaker {{ $labels.name }} on {{ $labels.instance }} refuses calls" }
+      - alert: QuorateFewReplicas
+        expr: resilience_balancer_availability < 0.5
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "balancer {{ $labels.name }} on {{ $labels.instance }} has lost over half of its capacity" }

@@ -96,6 +96,17 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
   /** Makes the first attempt. */
   static <T, R> CompletableFuture<R> start(
       Pipeline p, Deadline within, Picker<T> picker, Object work, Fallback<R> fallback) {
+    int weight = p.latency.nextWeight();
+    long beganNanos = weight == 0 ? 0 : p.latency.begin();
+    CompletableFuture<R> call = startUntimed(p, within, picker, work, fallback);
+    if (weight > 0) {
+      p.latency.endWith(call, beganNanos, weight);
+    }
+    return call;
+  }
+
+  private static <T, R> CompletableFuture<R> startUntimed(
+      Pipeline p, Deadline within, Picker<T> picker, Object work, Fallback<R> fallback) {
     p.calls.increment();
     long nowNanos = p.clock.getAsLong();
     long own = p.deadlineNanos > 0 ? p.deadlineNanos : Long.MAX_VALUE;

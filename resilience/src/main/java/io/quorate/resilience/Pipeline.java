@@ -74,6 +74,7 @@ final class Pipeline {
   /** True if calls must know the time even without a picker and a deadline. */
   volatile boolean timed;
 
+  final CallLatencyMeter latency;
   final LongAdder calls = new LongAdder();
   final LongAdder failures = new LongAdder();
   final LongAdder rejections = new LongAdder();
@@ -105,6 +106,7 @@ final class Pipeline {
     patienceNanos = parts.patienceNanos;
     retry = parts.retry;
     long nowNanos = clock.getAsLong();
+    latency = new CallLatencyMeter(clock, nowNanos);
     budget =
         retry == null || parts.budget != null ? parts.budget : RetryBudget.defaults(nowNanos);
     hedge = parts.hedge;
@@ -444,6 +446,7 @@ final class Pipeline {
     figures.add(count("rejections", rejections));
     figures.add(count("timeouts", timeouts));
     figures.add(count("fallbacks", fallbacks));
+    figures.addAll(latency.figures(name));
     if (retry != null) {
       figures.add(count("retries", retries));
       figures.add(count("retries.refused", retriesRefused));

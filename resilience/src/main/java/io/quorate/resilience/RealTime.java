@@ -9,6 +9,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -49,6 +50,11 @@ public final class RealTime {
   public static long seed() {
     // Each new SplittableRandom is seeded apart from every other one in this process.
     return new SplittableRandom().nextLong();
+  }
+
+  /** A random number without a shared write, for choices that change no result. */
+  static int quickRandom() {
+    return ThreadLocalRandom.current().nextInt();
   }
 
   /** The context class loader of the calling thread. */

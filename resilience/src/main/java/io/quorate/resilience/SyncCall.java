@@ -66,6 +66,23 @@ final class SyncCall {
    * @throws BadResultException in place of a result that counts as failed
    */
   static <T, R> R run(Pipeline p, Deadline within, Picker<T> picker, Object work) {
+    int weight = p.latency.nextWeight();
+    return weight == 0
+        ? runUntimed(p, within, picker, work)
+        : runTimed(p, within, picker, work, weight);
+  }
+
+  private static <T, R> R runTimed(
+      Pipeline p, Deadline within, Picker<T> picker, Object work, int weight) {
+    long beganNanos = p.latency.begin();
+    try {
+      return runUntimed(p, within, picker, work);
+    } finally {
+      p.latency.end(beganNanos, weight);
+    }
+  }
+
+  private static <T, R> R runUntimed(Pipeline p, Deadline within, Picker<T> picker, Object work) {
     p.calls.increment();
     boolean bounded = p.deadlineNanos > 0 || within != Deadline.none();
     boolean timed = p.timed || bounded || picker != null;
