@@ -59,7 +59,8 @@ module io.quorate.core {
       io.quorate.replication;
   exports io.quorate.core.codec.evolution to
       io.quorate.consensus,
-      io.quorate.jackson;
+      io.quorate.jackson,
+      io.quorate.replication;
   exports io.quorate.core.flow to
       io.quorate.consensus,
       io.quorate.replication,

@@ -140,7 +140,8 @@ public final class Coordination implements Lifecycle {
    */
   public static Coordination remote(Environment environment, Collection<NodeId> members) {
     return new Coordination(
-        ConsistentStore.remote(environment, GROUP, members, Codec.BYTES, Codec.BYTES),
+        ConsistentStore.remote(environment, GROUP, members, Codec.BYTES, Codec.BYTES)
+            .measuredAs(""),
         Optional.empty());
   }
 
@@ -153,7 +154,7 @@ public final class Coordination implements Lifecycle {
   /** The store called {@code name}. */
   public <K, V> ConsistentStore<K, V> store(String name, Codec<K> keys, Codec<V> values) {
     ConsistentStore<K, V> store =
-        view("store/" + Text.requireName("store", name) + "/", keys, values);
+        view("store/" + Text.requireName("store", name) + "/", keys, values).measuredAs(name);
     operations.ifPresent(own -> own.showStore(name, keys, values));
     return store;
   }

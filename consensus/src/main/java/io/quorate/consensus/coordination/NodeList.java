@@ -398,7 +398,8 @@ public final class NodeList implements AutoCloseable {
     }
     members.add(self);
     ConsistentStore<String, byte[]> remote =
-        ConsistentStore.remote(store.environment(), groupName, members, Codec.STRING, Codec.BYTES);
+        ConsistentStore.remote(store.environment(), groupName, members, Codec.STRING, Codec.BYTES)
+            .measuredAs("");
     NodeList outside =
         new NodeList(
             viewOf(remote),

@@ -4,6 +4,7 @@ import io.quorate.consensus.store.Scan;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /** Reads all values of a store, one shard after another, in pages of limited size. */
@@ -16,6 +17,7 @@ final class ShardScanner {
   private final Executor callbacks;
   private final Consumer<Scan<byte[], byte[]>> pages;
   private final CompletableFuture<Long> done = new CompletableFuture<>();
+  private BooleanSupplier needsMore = () -> true;
   private long count;
 
   ShardScanner(
@@ -27,7 +29,8 @@ final class ShardScanner {
   }
 
   /** Returns the number of values. */
-  CompletableFuture<Long> run() {
+  CompletableFuture<Long> run(BooleanSupplier needsMore) {
+    this.needsMore = needsMore;
     read(0, LOWEST);
     return done;
   }
@@ -50,7 +53,9 @@ final class ShardScanner {
         items.stream().filter(item -> ShardKeyFormat.isValue(item.key())).toList();
     pages.accept(new Scan<>(page.index(), values));
     count += values.size();
-    if (!items.isEmpty()) {
+    if (!needsMore.getAsBoolean()) {
+      done.complete(count);
+    } else if (!items.isEmpty()) {
       read(shard, items.get(items.size() - 1).key());
     } else if (shard + 1 < shards) {
       read(shard + 1, LOWEST);

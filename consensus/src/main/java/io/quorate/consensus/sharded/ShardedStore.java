@@ -12,6 +12,7 @@ import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.consensus.store.access.KeyUpdater;
 import io.quorate.consensus.store.access.LocalStores;
+import io.quorate.consensus.store.typed.KeyTypeGate;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
@@ -25,8 +26,10 @@ import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.ResourceClaim;
+import io.quorate.core.callback.StoreCallMeter;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.KeyTypeCheck;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.CompositeTermination;
 import io.quorate.core.lifecycle.Scope;
@@ -41,6 +44,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -76,6 +80,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private final LocalLeaderReader leaders;
   private final ShardAccess access;
   private final KeyWriteOrder writeOrder;
+  private final KeyTypeGate keyType;
+  private final StoreCallMeter.Pair meters;
   private final TransactionCommitter transactions;
   private final AgreedLayout layout;
   private final Registration operations;
@@ -106,6 +112,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
     this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
     this.writeOrder = new KeyWriteOrder(scope, options.operationTimeout().toNanos());
+    this.keyType = new KeyTypeGate(keys);
+    this.meters = StoreCallMeter.Pair.of(environment, "sharded", name);
     this.end = new CompositeTermination(environment);
     this.members = new ShardMemberQuery(environment, name);
     this.clients = new ShardClientCache(environment, name, options);
@@ -269,7 +277,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
   public CompletableFuture<Optional<Versioned<V>>> get(K key, Read mode) {
     byte[] bytes = codecs.existingKey(key);
     Objects.requireNonNull(mode, "mode");
-    return codecs.reply(bytes, on(now -> access.get(now.shardOf(bytes), bytes, mode)));
+    Consumer<Throwable> begun = meters.reads().begin();
+    return meters
+        .reads()
+        .observe(
+            begun, codecs.reply(bytes, on(now -> access.get(now.shardOf(bytes), bytes, mode))));
   }
 
   /** As {@link ConsistentStore#put(Object, Object)}. */
@@ -283,8 +295,14 @@ public final class ShardedStore<K, V> implements Lifecycle {
   }
 
   private CompletableFuture<Long> put(K key, ShardWrite write) {
-    return ReplyFuture.of(
-        environment, submit(key, write, KeyExpectation.ANYTHING).thenApply(Optional::orElseThrow));
+    return written(
+        meters.writes().begin(),
+        submit(key, write, KeyExpectation.ANYTHING).thenApply(Optional::orElseThrow));
+  }
+
+  /** Returns the caller's future for {@code write}. */
+  private <T> CompletableFuture<T> written(Consumer<Throwable> begun, CompletableFuture<T> write) {
+    return meters.writes().observe(begun, ReplyFuture.of(environment, write));
   }
 
   /** As {@link ConsistentStore#putIfAbsent(Object, Object)}. */
@@ -360,8 +378,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
                 on(now -> access.get(now.shardOf(bytes), bytes, Read.LINEARIZABLE)),
                 found -> found);
     // The write takes its place in the order before the read.
-    return ReplyFuture.of(
-        environment,
+    return written(
+        meters.writes().begin(),
         writeOrder.run(
             bytes,
             expectation,
@@ -380,7 +398,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
 
   private CompletableFuture<Optional<Long>> write(
       K key, ShardWrite write, KeyExpectation expected) {
-    return ReplyFuture.of(environment, submit(key, write, expected));
+    return written(meters.writes().begin(), submit(key, write, expected));
   }
 
   private CompletableFuture<Optional<Long>> submit(
@@ -423,7 +441,10 @@ public final class ShardedStore<K, V> implements Lifecycle {
     TransactionCall<K, V, T> call = new TransactionCall<>(environment, transactions, codecs, work);
     ResourceClaim<T> reply = new ResourceClaim<>(environment);
     reply.whenAbandoned(call::abandon);
-    on(now -> call.run()).whenComplete(reply::settle);
+    meters
+        .writes()
+        .observe(meters.writes().begin(), on(now -> call.run()))
+        .whenComplete(reply::settle);
     return reply;
   }
 
@@ -519,8 +540,9 @@ public final class ShardedStore<K, V> implements Lifecycle {
     if (limit < 1) {
       throw new IllegalArgumentException("limit must be at least 1, was " + limit);
     }
+    Consumer<Throwable> begun = meters.reads().begin();
     CompletableFuture<Scan<byte[], byte[]>> scanned =
-        on(
+        onLayout(
             now -> {
               if (!now.hasGroup(bytes)) {
                 throw new IllegalArgumentException(
@@ -534,7 +556,9 @@ public final class ShardedStore<K, V> implements Lifecycle {
                   mode);
             });
     return ReplyFuture.decoded(
-        environment, scanned, found -> new Scan<>(found.index(), codecs.items(found)));
+        environment,
+        meters.reads().observe(begun, scanned),
+        found -> new Scan<>(found.index(), codecs.items(found)));
   }
 
   /**
@@ -547,11 +571,19 @@ public final class ShardedStore<K, V> implements Lifecycle {
     Objects.requireNonNull(action, "action");
     Consumer<Scan<byte[], byte[]>> pages = page -> codecs.items(page).forEach(action);
     return ReplyFuture.of(
-        environment,
-        on(
-            now ->
-                new ShardScanner(access, now.shards(), pages, environment.callbackExecutor())
-                    .run()));
+        environment, scanPages(pages, () -> true, environment.callbackExecutor()));
+  }
+
+  private CompletableFuture<Long> scanPages(
+      Consumer<Scan<byte[], byte[]>> pages, BooleanSupplier needsMore, Executor executor) {
+    return onLayout(now -> new ShardScanner(access, now.shards(), pages, executor).run(needsMore));
+  }
+
+  private CompletableFuture<Long> examineKeys(KeyTypeCheck check) {
+    return scanPages(
+        page -> page.items().forEach(item -> check.examine(ShardKeyFormat.key(item.key()))),
+        check::needsMore,
+        CallbackRoutes.of(environment).extensions());
   }
 
   /**
@@ -637,6 +669,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
   @Override
   public void close() {
     operations.close();
+    host.ifPresent(any -> meters.remove(environment));
     scope.close();
     layout.close();
     host.ifPresent(replicas -> scope.execute(replicas::close));
@@ -725,6 +758,13 @@ public final class ShardedStore<K, V> implements Lifecycle {
 
   /** Calls {@code operation} with the newest layout, once there is one. Completes on a loop. */
   private <T> CompletableFuture<T> on(Function<ShardLayout, CompletableFuture<T>> operation) {
+    return keyType.isOpen()
+        ? onLayout(operation)
+        : keyType.pass(this::examineKeys, true, () -> onLayout(operation));
+  }
+
+  /** As {@link #on}, for an operation that looks up no key. */
+  private <T> CompletableFuture<T> onLayout(Function<ShardLayout, CompletableFuture<T>> operation) {
     if (scope.isClosed()) {
       return CompletableFuture.failedFuture(new RefusedException("store " + name + " is closed"));
     }

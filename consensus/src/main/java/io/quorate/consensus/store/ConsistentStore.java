@@ -34,6 +34,7 @@ import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.consensus.store.typed.ActiveStoreWatch;
+import io.quorate.consensus.store.typed.KeyTypeGate;
 import io.quorate.consensus.store.typed.UnknownFieldKeeper;
 import io.quorate.consensus.store.typed.WatchListener;
 import io.quorate.core.AgreedValue;
@@ -48,6 +49,7 @@ import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.ResourceClaim;
+import io.quorate.core.callback.StoreCallMeter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import java.io.InputStream;
@@ -64,6 +66,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * A map that all its nodes agree on: every operation on it is linearizable, on every node. Writes
@@ -85,11 +88,24 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   private final Codec<K> keys;
   private final Codec<V> values;
   private final UnknownFieldKeeper unknownFields;
+  private final KeyTypeGate keyType;
+  private final StoreCallMeter.Pair meters;
 
   /** The latest query of {@link #ready}; null before the first. */
   private volatile CompletableFuture<Long> answering;
 
   ConsistentStore(StoreAccess access, KeptValues kept, Codec<K> keys, Codec<V> values) {
+    this(access, kept, keys, values, StoreCallMeter.Pair.NONE);
+  }
+
+  private ConsistentStore(
+      StoreAccess access,
+      KeptValues kept,
+      Codec<K> keys,
+      Codec<V> values,
+      StoreCallMeter.Pair meters) {
+    this.meters = meters;
+    this.keyType = KeyTypeGate.of(access, keys);
     this.access = access;
     this.kept = kept;
     this.keys = keys;
@@ -138,7 +154,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         access,
         new KeptValues(raft.environment(), raft.options().maxCommandBytes()),
         keys,
-        values);
+        values,
+        metersOf(raft.environment(), keys instanceof InternalKeyCodec ? "" : name));
   }
 
   /**
@@ -174,7 +191,24 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         new RemoteAccess(router, ResultDecodingMode.of(keys, values)),
         new KeptValues(environment, options.maxCommandBytes()),
         keys,
-        values);
+        values,
+        metersOf(environment, keys instanceof InternalKeyCodec ? "" : name));
+  }
+
+  private static StoreCallMeter.Pair metersOf(Environment environment, String name) {
+    return name.isEmpty()
+        ? StoreCallMeter.Pair.NONE
+        : StoreCallMeter.Pair.of(environment, "store", name);
+  }
+
+  /**
+   * Returns this store with another name in the metrics; with an empty name, its calls are not
+   * reported. A view otherwise has the name of its store.
+   *
+   * @since 0.4.0
+   */
+  public ConsistentStore<K, V> measuredAs(String name) {
+    return new ConsistentStore<>(access, kept, keys, values, metersOf(environment(), name));
   }
 
   /**
@@ -204,6 +238,18 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   /** The value of {@code key}, as fresh as {@code mode} says. */
   public CompletableFuture<Optional<Versioned<V>>> get(K key, Read mode) {
     byte[] bytes = encode(key);
+    return meters
+        .reads()
+        .observe(
+            meters.reads().begin(),
+            keyType.isOpen() ? read(key, bytes, mode) : checked(mode, () -> read(key, bytes, mode)));
+  }
+
+  private <T> CompletableFuture<T> checked(Read mode, Supplier<CompletableFuture<T>> call) {
+    return ReplyFuture.of(environment(), keyType.pass(access, mode, call));
+  }
+
+  private CompletableFuture<Optional<Versioned<V>>> read(K key, byte[] bytes, Read mode) {
     return access.get(
         bytes,
         mode,
@@ -352,7 +398,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   public CompletableFuture<Scan<K, V>> scanAfter(K key, Read mode) {
     byte[] last = encode(key);
     byte[] from = Arrays.copyOf(last, last.length + 1);
-    return access.scan(new ScanRange(from, null, PAGE_ITEMS, true), mode, this::scan);
+    return scan(new ScanRange(from, null, PAGE_ITEMS, true), mode);
   }
 
   /** Begins a transaction: compare, then or else. */
@@ -373,7 +419,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
             access, encode(prefix), ResultDecodingMode.of(viewKeys, viewValues) == ResultDecodingMode.CALLBACK),
         kept,
         Objects.requireNonNull(viewKeys, "viewKeys"),
-        Objects.requireNonNull(viewValues, "viewValues"));
+        Objects.requireNonNull(viewValues, "viewValues"),
+        meters);
   }
 
   /**
@@ -610,6 +657,9 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   @Override
   public void close() {
+    if (access instanceof LocalAccess) {
+      meters.remove(environment());
+    }
     if (!(access instanceof ViewAccess)) {
       kept.close(access::close);
     }
@@ -624,7 +674,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   }
 
   private CompletableFuture<Long> write(K key, V value, long ttlMillis) {
-    if (unknownFields.isActive()) {
+    if (unknownFields.isActive() || !keyType.isOpen()) {
       // The write may wait, so it must not borrow the key.
       return submit(single(List.of(), put(key, value, ttlMillis)), StoreResult::version);
     }
@@ -683,6 +733,16 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /** Submits a write. With an evolving codec, adds the unknown fields of the values it replaces. */
   <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
+    return meters
+        .writes()
+        .observe(
+            meters.writes().begin(),
+            keyType.isOpen()
+                ? send(command, answer)
+                : checked(Read.LINEARIZABLE, () -> send(command, answer)));
+  }
+
+  private <T> CompletableFuture<T> send(StoreCommand command, Function<StoreResult, T> answer) {
     if (!unknownFields.isActive()) {
       return access.submit(command, answer);
     }
@@ -748,7 +808,11 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     if (limit < 1) {
       throw new IllegalArgumentException("limit must be at least 1, was " + limit);
     }
-    return access.scan(new ScanRange(from, to, limit), mode, this::scan);
+    return scan(new ScanRange(from, to, limit), mode);
+  }
+
+  private CompletableFuture<Scan<K, V>> scan(ScanRange range, Read mode) {
+    return meters.reads().observe(meters.reads().begin(), access.scan(range, mode, this::scan));
   }
 
   private Scan<K, V> scan(StoreAccess.Stretch stretch) {

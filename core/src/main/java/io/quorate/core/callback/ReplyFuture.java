@@ -11,7 +11,9 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
+import java.util.concurrent.atomic.AtomicReferenceFieldUpdater;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -32,7 +34,14 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
   private static final AtomicIntegerFieldUpdater<ReplyFuture> WAITING =
       AtomicIntegerFieldUpdater.newUpdater(ReplyFuture.class, "waiting");
 
+  @SuppressWarnings("rawtypes")
+  private static final AtomicReferenceFieldUpdater<ReplyFuture, Consumer> OBSERVER =
+      AtomicReferenceFieldUpdater.newUpdater(ReplyFuture.class, Consumer.class, "observer");
+
   private final Environment environment;
+
+  /** See {@link #observe}; null if there is none, or it has been called. */
+  private volatile Consumer<Throwable> observer;
 
   /** Changes only before a dependent action is added, which publishes the change. */
   private Executor executor;
@@ -215,12 +224,35 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
     return executor;
   }
 
+  /**
+   * Passes the failure, or null, to {@code quick} on the thread that settles this future. Unlike an
+   * action, it costs no change of thread.
+   */
+  void observe(Consumer<Throwable> quick) {
+    observer = quick;
+    if (isDone()) {
+      notifyObserver(
+          isCompletedExceptionally() ? handle((value, failure) -> failure).join() : null);
+    }
+  }
+
+  private void notifyObserver(Throwable failure) {
+    Consumer<Throwable> quick = observer;
+    if (quick != null && OBSERVER.compareAndSet(this, quick, null)) {
+      quick.accept(failure);
+    }
+  }
+
   private void settleHere(T value, Throwable failure) {
+    // Before the caller's actions, which may be slow.
+    notifyObserver(failure);
     if (failure == null) {
       super.complete(value);
     } else {
       super.completeExceptionally(FailureInspector.cause(failure));
     }
+    // An observer that was added meanwhile has not seen this future as done.
+    notifyObserver(failure);
   }
 
   private void leave() {

@@ -9,6 +9,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.callback.StoreCallMeter;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
@@ -268,6 +269,12 @@ public final class StoreHost {
    * whenever it is idle.
    */
   public <N extends Node> void begin(CompletableFuture<N> opening, Consumer<N> onOpen) {
+    begin(opening, onOpen, node -> CompletableFuture.allOf());
+  }
+
+  /** As the other method. Calls wait for {@code check}, and are refused if it fails. */
+  public <N extends Node> void begin(
+      CompletableFuture<N> opening, Consumer<N> onOpen, Function<N, CompletableFuture<?>> check) {
     if (isForMaintenance()) {
       scope.every(
           IDLE_NANOS,
@@ -281,7 +288,7 @@ public final class StoreHost {
         (node, failure) -> {
           if (failure == null) {
             onOpen.accept(node);
-            gate.open();
+            check.apply(node).whenComplete((done, reason) -> openGate(reason));
             opened.complete(node);
           } else {
             Throwable cause = FailureInspector.cause(failure);
@@ -291,6 +298,24 @@ public final class StoreHost {
             opened.completeExceptionally(cause);
           }
         });
+  }
+
+  private void openGate(Throwable obstacle) {
+    if (obstacle == null) {
+      gate.open();
+    } else {
+      gate.refuse(
+          new RefusedException(
+              title + " was not opened: " + FailureInspector.reason(obstacle),
+              FailureInspector.cause(obstacle)));
+    }
+  }
+
+  /** Returns the meters of the store's calls, which are removed when it closes. */
+  public StoreCallMeter.Pair meterCalls() {
+    StoreCallMeter.Pair meters = StoreCallMeter.Pair.of(environment, id.kind(), id.name());
+    own(() -> meters.remove(environment));
+    return meters;
   }
 
   /**

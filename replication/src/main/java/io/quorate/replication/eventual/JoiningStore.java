@@ -107,6 +107,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
   public CompletableFuture<V> get(K key) {
     Key its = values.keyOf(key);
     return begin(
+        meters.reads(),
         EventualNode.TIMEOUT,
         0,
         result ->
@@ -154,6 +155,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
   private CompletableFuture<V> update(
       Key key, Change<V> change, Duration timeout, Optional<Duration> timeToLive) {
     return begin(
+        meters.writes(),
         timeout,
         0,
         result -> inTurn(key, result, end -> change(key, change, timeToLive, result, end)));
@@ -163,6 +165,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
   public CompletableFuture<Boolean> delete(K key) {
     Key its = values.keyOf(key);
     return begin(
+        meters.writes(),
         EventualNode.TIMEOUT,
         0,
         result -> inTurn(its, result, end -> writeTombstone(its, result, end)));

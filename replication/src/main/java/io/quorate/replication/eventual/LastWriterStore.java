@@ -67,6 +67,7 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
   private CompletableFuture<Versioned<V>> get(K key, Duration timeout) {
     Key its = values.keyOf(key);
     return begin(
+        meters.reads(),
         timeout,
         0,
         result ->
@@ -154,6 +155,7 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
   private <T> CompletableFuture<T> beginWrite(
       Key key, Duration timeout, long bytes, StoreCallRunner.Work<T> work) {
     return begin(
+        meters.writes(),
         timeout,
         bytes,
         result -> {

@@ -9,6 +9,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.callback.StoreCallMeter;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.Handoff;
@@ -50,6 +51,8 @@ abstract class MemberStore<K, V> implements Lifecycle {
   private final EventualOptions options;
   private final StoreHost host;
   private final StoreOpeningGate gate;
+  private final Codec<K> keys;
+  final StoreCallMeter.Pair meters;
   private volatile boolean standalone;
 
   /** Null until the gate opens. */
@@ -70,6 +73,8 @@ abstract class MemberStore<K, V> implements Lifecycle {
     this.values = new KeyValueConverter<>(keys, values, options.maxValueBytes(), Integer.MAX_VALUE);
     this.host = new StoreHost(environment, kind, options.name(), options.local().directory());
     this.gate = host.gate();
+    this.keys = keys;
+    this.meters = host.meterCalls();
   }
 
   /** Opens the node without a cluster, and lets the list of any cluster change the members. */
@@ -78,7 +83,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
         .whenFree(() -> EventualNode.open(environment, members, options, kind))
         .thenAccept(
             opened -> {
-              host.begin(CompletableFuture.completedFuture(opened), this::opened);
+              host.begin(CompletableFuture.completedFuture(opened), this::opened, this::checkKeys);
               standalone = true;
               host.own(backupSource().offer(environment));
               host.register(operations);
@@ -122,7 +127,18 @@ abstract class MemberStore<K, V> implements Lifecycle {
               kind,
               host.isForMaintenance());
         };
-    host.begin(host.claim().whenFree(() -> host.inOwnDirectory(opening)), this::opened);
+    host.begin(
+        host.claim().whenFree(() -> host.inOwnDirectory(opening)), this::opened, this::checkKeys);
+  }
+
+  private CompletableFuture<?> checkKeys(EventualNode opened) {
+    return opened.scan(page -> {}).checkKeyType(keys);
+  }
+
+  /** As {@link #begin(Duration, long, StoreCallRunner.Work)}, for a user's read or write. */
+  final <T> CompletableFuture<T> begin(
+      StoreCallMeter meter, Duration timeout, long bytes, StoreCallRunner.Work<T> work) {
+    return meter.observe(meter.begin(), begin(timeout, bytes, work));
   }
 
   private CompletableFuture<Handoff> converge(Reconfiguration change) {

@@ -2,6 +2,8 @@ package io.quorate.replication.scan;
 
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.KeyTypeCheck;
 import io.quorate.core.future.AsyncStepLoops;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.replication.calls.StoreCallRunner;
@@ -238,5 +240,40 @@ public final class KeyValueScan {
     if (!result.isDone()) {
       FutureCombinators.onSuccess(pages.page(leaf, withValues), result, then);
     }
+  }
+
+  /** Fails if {@code keys} can look up none of the stored keys, see {@link KeyTypeCheck}. */
+  public CompletableFuture<Void> checkKeyType(Codec<?> keys) {
+    if (!KeyTypeCheck.appliesTo(keys)) {
+      return CompletableFuture.completedFuture(null);
+    }
+    KeyTypeCheck check = new KeyTypeCheck(keys);
+    return calls
+        .<Boolean>begin(StoreCallRunner.NO_LIMIT, result -> examineFrom(0, check, result))
+        .thenRun(check::requireUnchanged);
+  }
+
+  private void examineFrom(int leaf, KeyTypeCheck check, CompletableFuture<Boolean> result) {
+    next(
+        leaf,
+        false,
+        result,
+        page ->
+            FutureCombinators.onSuccess(
+                calls.aside(StoreCallRunner.NO_LIMIT, "the codec", () -> examine(page, check)),
+                result,
+                needsMore -> {
+                  if (needsMore && page.nextLeaf() < MerkleTree.LEAVES) {
+                    examineFrom(page.nextLeaf(), check, result);
+                  } else {
+                    result.complete(true);
+                  }
+                }));
+  }
+
+  /** Returns whether {@code check} needs further keys. */
+  private boolean examine(KeyScanPage page, KeyTypeCheck check) {
+    present(page).forEach(found -> check.examine(found.key().bytes()));
+    return check.needsMore();
   }
 }

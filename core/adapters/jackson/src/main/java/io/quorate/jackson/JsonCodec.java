@@ -229,6 +229,11 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
     return mapper.writeValueAsBytes(merged);
   }
 
+  @Override
+  public String toString() {
+    return "JsonCodec of " + typeName;
+  }
+
   /** Disregards {@code ignoreUnknown}, but not the names that a class declares as ignored. */
   private static final class StrictIntrospector extends AnnotationIntrospectorPair {
     private static final long serialVersionUID = 1;

@@ -96,6 +96,27 @@ class RollingUpdateTest {
         .isEqualTo(new Account(4, true));
   }
 
+  record User(String name) {}
+
+  record UserInRegion(String name, int region) {}
+
+  record UserOfTenant(String name, Optional<String> tenant) {}
+
+  private <K> ConsistentStore<K, Long> logins(Class<K> keys) {
+    return updated.cluster.store("logins", JsonCodec.of(keys), Codec.LONG);
+  }
+
+  @Test
+  void a_new_field_of_a_key_is_refused_unless_existing_keys_keep_their_bytes() {
+    await(logins(User.class).put(new User("ada"), 1L));
+
+    assertThatThrownBy(() -> await(logins(UserInRegion.class).get(new UserInRegion("ada", 0))))
+        .hasMessageContaining("keys were not written with JsonCodec of")
+        .hasMessageContaining("UserInRegion");
+    assertThat(await(logins(UserOfTenant.class).get(new UserOfTenant("ada", Optional.empty()))))
+        .isPresent();
+  }
+
   @Test
   void a_put_replaces_the_whole_value() {
     await(updated.plain.put("ada", new Account(1, true)));

@@ -38,8 +38,10 @@ import io.quorate.replication.quorum.node.QuorumSubmissionQueue.Submission;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.Identity;
 import io.quorate.replication.replica.Repair;
+import io.quorate.replication.replica.ReplicaPageReader;
 import io.quorate.replication.replica.SkippedValueReporter;
 import io.quorate.replication.scan.KeyPageSource;
+import io.quorate.replication.scan.KeyValueScan;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -323,6 +325,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, StoreHost.No
   /** The pages of one scan. */
   KeyPageSource pages(boolean complete, Consumer<NodeId> unread) {
     return pages.pages(complete, unread);
+  }
+
+  /** A scan of this node's replica alone. */
+  KeyValueScan localScan() {
+    return new KeyValueScan(calls, clock(), new ReplicaPageReader(table, scope)::page);
   }
 
   int maxPayloadBytes() {

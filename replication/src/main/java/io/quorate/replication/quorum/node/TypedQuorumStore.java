@@ -9,6 +9,7 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.callback.StoreCallMeter;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.checksum.SplitMix;
 import io.quorate.core.cluster.ClusterNode;
@@ -81,6 +82,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private final Codec<V> valueCodec;
   private final StoreHost host;
   private final StoreOpeningGate gate;
+  private final StoreCallMeter.Pair meters;
 
   /** The zones of the last list of the cluster. */
   private volatile Map<NodeId, String> listedZones = new TreeMap<>();
@@ -101,6 +103,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     this.valueCodec = values;
     this.host = new StoreHost(environment, "quorum", options.name(), options.local().directory());
     this.gate = host.gate();
+    this.meters = host.meterCalls();
   }
 
   public static <K, V> CompletableFuture<QuorumStore<K, V>> open(
@@ -212,7 +215,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
           node = opened;
           opened.loop().execute(() -> opened.zones().remember(listedZones));
           values = values.within(opened.maxPayloadBytes());
-        });
+        },
+        opened -> opened.localScan().checkKeyType(keyCodec));
   }
 
   private void rememberZones(List<ListedNode> nodes) {
@@ -269,7 +273,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   private CompletableFuture<Versioned<V>> get(
       Key key, ReadOptions options, boolean inBulk, IntConsumer size) {
-    return gate.pass(
+    return metered(
+        meters.reads(),
         options.timeout(),
         left -> get(key, options.consistency(), StoreCallRunner.nanosOf(left), inBulk, size));
   }
@@ -334,6 +339,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
                 }));
   }
 
+  private <T> CompletableFuture<T> metered(
+      StoreCallMeter meter, Duration timeout, Function<Duration, CompletableFuture<T>> call) {
+    return meter.observe(meter.begin(), gate.pass(timeout, call));
+  }
+
   private BulkOperationPacer pace(Duration timeout) {
     return new BulkOperationPacer(
         environment,
@@ -390,7 +400,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   private CompletableFuture<Tag> put(Key its, byte[] bytes, WriteOptions options, boolean inBulk) {
     Consistency level = options.consistency();
-    return gate.pass(
+    return metered(
+        meters.writes(),
         options.timeout(),
         left ->
             ReplyFuture.of(
@@ -433,7 +444,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   public CompletableFuture<Optional<Tag>> delete(K key, WriteOptions options) {
     Key its = values.keyOf(key);
     Consistency level = required("options", options).consistency();
-    return gate.pass(
+    return metered(
+        meters.writes(),
         options.timeout(),
         left ->
             ReplyFuture.of(
