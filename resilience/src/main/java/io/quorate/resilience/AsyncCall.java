@@ -96,19 +96,12 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
   /** Makes the first attempt. */
   static <T, R> CompletableFuture<R> start(
       Pipeline p, Deadline within, Picker<T> picker, Object work, Fallback<R> fallback) {
-    int weight = p.latency.nextWeight();
-    long beganNanos = weight == 0 ? 0 : p.latency.begin();
-    CompletableFuture<R> call = startUntimed(p, within, picker, work, fallback);
-    if (weight > 0) {
-      p.latency.endWith(call, beganNanos, weight);
-    }
-    return call;
-  }
-
-  private static <T, R> CompletableFuture<R> startUntimed(
-      Pipeline p, Deadline within, Picker<T> picker, Object work, Fallback<R> fallback) {
     p.calls.increment();
     long nowNanos = p.clock.getAsLong();
+    int weight = p.latency.nextWeight();
+    if (weight > 0) {
+      p.latency.begin(nowNanos);
+    }
     long own = p.deadlineNanos > 0 ? p.deadlineNanos : Long.MAX_VALUE;
     long remainingNanos = Math.min(own, within.remainingNanos());
     boolean bounded = remainingNanos != Long.MAX_VALUE;
@@ -129,6 +122,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
       none = e;
     }
     if (none != null && fallback == null) {
+      p.latency.end(nowNanos, weight);
       return CompletableFuture.failedFuture(none);
     }
     if (none == null && !waits) {
@@ -136,6 +130,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
       CompletableFuture<R> future = first.invoke(work);
       if (succeeded(p, future)) {
         first.endAtOnce(p.clock.getAsLong());
+        p.latency.end(nowNanos, weight);
         return future;
       }
     }
@@ -144,6 +139,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
             p, picker, work, fallback, context, bounded, endNanos, first.giveUps);
     call.observe(
         (result, failure) -> {
+          p.latency.end(nowNanos, weight);
           if (call.lateness(result, failure) != null) {
             p.failures.increment();
           }

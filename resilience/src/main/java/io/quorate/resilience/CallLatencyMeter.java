@@ -2,7 +2,6 @@ package io.quorate.resilience;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.DoubleAdder;
 import java.util.concurrent.atomic.LongAdder;
@@ -44,35 +43,25 @@ final class CallLatencyMeter {
     return (RealTime.quickRandom() & (weight - 1)) == 0 ? weight : 0;
   }
 
-  /** Returns the time at which a sampled call begins. */
-  long begin() {
-    long nowNanos = clock.getAsLong();
+  /** Adapts the size of the sample when a timed call begins. */
+  void begin(long nowNanos) {
     int next = nowNanos - sampledNanos < FREQUENT_NANOS ? Math.min(2 * stride, MAX_STRIDE) : 1;
     if (next != stride) {
       stride = next;
     }
     sampledNanos = nowNanos;
-    return nowNanos;
   }
 
+  /** Records a call, unless its weight is 0. */
   void end(long beganNanos, int weight) {
+    if (weight == 0) {
+      return;
+    }
     long nanos = clock.getAsLong() - beganNanos;
     calls.add(weight);
     seconds.add(nanos / 1e9 * weight);
     for (int goal = 0; goal < slow.size() && nanos > nanosOf(goal); goal++) {
       slow.get(goal).add(weight);
-    }
-  }
-
-  void endWith(CompletableFuture<?> call, long beganNanos, int weight) {
-    if (call.isDone()) {
-      end(beganNanos, weight);
-    } else {
-      call.handle(
-          (result, failure) -> {
-            end(beganNanos, weight);
-            return null;
-          });
     }
   }
 

@@ -74,7 +74,8 @@ final class SyncCall {
 
   private static <T, R> R runTimed(
       Pipeline p, Deadline within, Picker<T> picker, Object work, int weight) {
-    long beganNanos = p.latency.begin();
+    long beganNanos = p.clock.getAsLong();
+    p.latency.begin(beganNanos);
     try {
       return runUntimed(p, within, picker, work);
     } finally {

@@ -4,7 +4,6 @@ import io.quorate.consensus.store.Scan;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /** Reads all values of a store, one shard after another, in pages of limited size. */
@@ -17,7 +16,6 @@ final class ShardScanner {
   private final Executor callbacks;
   private final Consumer<Scan<byte[], byte[]>> pages;
   private final CompletableFuture<Long> done = new CompletableFuture<>();
-  private BooleanSupplier needsMore = () -> true;
   private long count;
 
   ShardScanner(
@@ -29,8 +27,7 @@ final class ShardScanner {
   }
 
   /** Returns the number of values. */
-  CompletableFuture<Long> run(BooleanSupplier needsMore) {
-    this.needsMore = needsMore;
+  CompletableFuture<Long> run() {
     read(0, LOWEST);
     return done;
   }
@@ -53,9 +50,7 @@ final class ShardScanner {
         items.stream().filter(item -> ShardKeyFormat.isValue(item.key())).toList();
     pages.accept(new Scan<>(page.index(), values));
     count += values.size();
-    if (!needsMore.getAsBoolean()) {
-      done.complete(count);
-    } else if (!items.isEmpty()) {
+    if (!items.isEmpty()) {
       read(shard, items.get(items.size() - 1).key());
     } else if (shard + 1 < shards) {
       read(shard + 1, LOWEST);
