@@ -137,6 +137,24 @@ class WriteOrderTest {
   }
 
   @Test
+  void puts_keep_their_order_when_their_session_has_expired() {
+    ConsistentStore<String, Long> store = nodes.remotePrices("web");
+    nodes.await(store.put("position", 0L));
+    nodes.pass(3_700);
+    nodes.await(nodes.prices("a").put("other", 0L));
+    nodes.zone("near", "a", "b", "c");
+    nodes.zone("far", "web");
+    nodes.simulation.network().roundTrip("near", "far", Duration.ofMillis(40));
+    List<CompletableFuture<Long>> puts = new ArrayList<>();
+    for (long position = 1; position <= 200; position++) {
+      puts.add(store.put("position", position));
+      nodes.simulation.run(Duration.ofMillis(1));
+    }
+
+    assertThat(puts.stream().map(nodes::await).toList()).isSorted();
+  }
+
+  @Test
   void conditional_writes_to_a_sharded_key_wait_beyond_the_timeout_while_their_line_advances() {
     List<CompletableFuture<?>> writes = writeOneKeyOverSlowLinks(100);
     long startNanos = nodes.simulation.nowNanos();

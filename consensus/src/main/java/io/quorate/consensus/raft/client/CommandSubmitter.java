@@ -421,6 +421,7 @@ public final class CommandSubmitter<C, R> {
     batchDelay.abandon();
     operation.uncertain |= cause.mayHaveTakenEffect();
     operation.refusal = cause;
+    operation.wasRefused = !cause.mayHaveTakenEffect();
     interrupted = true;
     unanswered |= cause.mayHaveTakenEffect();
     if (!cause.mayHaveTakenEffect()) {
@@ -434,8 +435,6 @@ public final class CommandSubmitter<C, R> {
       if (operation.session == session) {
         session = 0;
       }
-      number(operation);
-      operations.add(operation);
     }
     enqueue(operation);
     unsorted = true;
@@ -600,6 +599,7 @@ public final class CommandSubmitter<C, R> {
       bytes += operation.command.length + OVERHEAD_BYTES;
       operation.session = session;
       operation.underWay = true;
+      operation.wasRefused = false;
       batch.add(
           Proposal.command(
               session,

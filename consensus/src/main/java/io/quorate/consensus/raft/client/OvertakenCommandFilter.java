@@ -47,8 +47,9 @@ final class OvertakenCommandFilter<R> {
       return;
     }
     for (PendingCommand<R> command : waiting) {
-      boolean wasRefused = command.refusal != null && !command.refusal.mayHaveTakenEffect();
-      if (wasRefused
+      // An unanswered attempt has usually reached the log before the deletion.
+      if (command.wasRefused
+          && !command.uncertain
           && keysOf(command).stream()
               .anyMatch(key -> newestDeletions.getOrDefault(key, 0L) > command.sequence)) {
         command.ended(command.refusal);

@@ -42,6 +42,9 @@ public final class PendingCommand<R> extends InFlightTable.Operation
   /** True if an attempt is in progress. */
   boolean underWay;
 
+  /** True if the last attempt has had no effect. */
+  boolean wasRefused;
+
   /** True if an earlier attempt may have put the command into the log. */
   boolean uncertain;
 
