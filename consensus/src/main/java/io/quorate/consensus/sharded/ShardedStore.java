@@ -29,7 +29,6 @@ import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.StoreCallMeter;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.codec.evolution.KeyTypeCheck;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.CompositeTermination;
 import io.quorate.core.lifecycle.Scope;
@@ -44,7 +43,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -112,7 +110,9 @@ public final class ShardedStore<K, V> implements Lifecycle {
     this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
     this.writeOrder = new KeyWriteOrder(scope, options.operationTimeout().toNanos());
-    this.keyType = new KeyTypeGate(keys);
+    this.keyType =
+        new KeyTypeGate(
+            environment, keys, mode -> on(now -> ShardKeySampler.sample(now, this::shard, mode)));
     this.meters = StoreCallMeter.Pair.of(environment, "sharded", name);
     this.end = new CompositeTermination(environment);
     this.members = new ShardMemberQuery(environment, name);
@@ -278,10 +278,13 @@ public final class ShardedStore<K, V> implements Lifecycle {
     byte[] bytes = codecs.existingKey(key);
     Objects.requireNonNull(mode, "mode");
     Consumer<Throwable> begun = meters.reads().begin();
-    return meters
-        .reads()
-        .observe(
-            begun, codecs.reply(bytes, on(now -> access.get(now.shardOf(bytes), bytes, mode))));
+    CompletableFuture<Optional<Versioned<byte[]>>> read =
+        keyType.isOpen() ? read(bytes, mode) : keyType.pass(mode, () -> read(bytes, mode));
+    return meters.reads().observe(begun, codecs.reply(bytes, read));
+  }
+
+  private CompletableFuture<Optional<Versioned<byte[]>>> read(byte[] key, Read mode) {
+    return on(now -> access.get(now.shardOf(key), key, mode));
   }
 
   /** As {@link ConsistentStore#put(Object, Object)}. */
@@ -296,13 +299,14 @@ public final class ShardedStore<K, V> implements Lifecycle {
 
   private CompletableFuture<Long> put(K key, ShardWrite write) {
     return written(
-        meters.writes().begin(),
-        submit(key, write, KeyExpectation.ANYTHING).thenApply(Optional::orElseThrow));
+        () -> submit(key, write, KeyExpectation.ANYTHING).thenApply(Optional::orElseThrow));
   }
 
-  /** Returns the caller's future for {@code write}. */
-  private <T> CompletableFuture<T> written(Consumer<Throwable> begun, CompletableFuture<T> write) {
-    return meters.writes().observe(begun, ReplyFuture.of(environment, write));
+  /** Begins {@code write}, and returns the caller's future. */
+  private <T> CompletableFuture<T> written(Supplier<CompletableFuture<T>> write) {
+    Consumer<Throwable> begun = meters.writes().begin();
+    CompletableFuture<T> result = keyType.isOpen() ? write.get() : keyType.pass(write);
+    return meters.writes().observe(begun, ReplyFuture.of(environment, result));
   }
 
   /** As {@link ConsistentStore#putIfAbsent(Object, Object)}. */
@@ -379,26 +383,30 @@ public final class ShardedStore<K, V> implements Lifecycle {
                 found -> found);
     // The write takes its place in the order before the read.
     return written(
-        meters.writes().begin(),
-        writeOrder.run(
-            bytes,
-            expectation,
-            sender ->
-                codecs
-                    .unknownFields
-                    .replacement(bytes, expected, write.value().get(), read)
-                    .thenApply(value -> new ShardWrite(Optional.of(value), write.ttl()))
-                    .thenCompose(
-                        whole ->
-                            on(
-                                now ->
-                                    access.write(
-                                        now.shardOf(bytes), bytes, whole, expectation, sender)))));
+        () ->
+            writeOrder.run(
+                bytes,
+                expectation,
+                sender ->
+                    codecs
+                        .unknownFields
+                        .replacement(bytes, expected, write.value().get(), read)
+                        .thenApply(value -> new ShardWrite(Optional.of(value), write.ttl()))
+                        .thenCompose(
+                            whole ->
+                                on(
+                                    now ->
+                                        access.write(
+                                            now.shardOf(bytes),
+                                            bytes,
+                                            whole,
+                                            expectation,
+                                            sender)))));
   }
 
   private CompletableFuture<Optional<Long>> write(
       K key, ShardWrite write, KeyExpectation expected) {
-    return written(meters.writes().begin(), submit(key, write, expected));
+    return written(() -> submit(key, write, expected));
   }
 
   private CompletableFuture<Optional<Long>> submit(
@@ -441,10 +449,16 @@ public final class ShardedStore<K, V> implements Lifecycle {
     TransactionCall<K, V, T> call = new TransactionCall<>(environment, transactions, codecs, work);
     ResourceClaim<T> reply = new ResourceClaim<>(environment);
     reply.whenAbandoned(call::abandon);
-    meters
-        .writes()
-        .observe(meters.writes().begin(), on(now -> call.run()))
-        .whenComplete(reply::settle);
+    Consumer<Throwable> begun = meters.writes().begin();
+    Supplier<CompletableFuture<T>> run = () -> on(now -> call.run());
+    // The work must not act on a key that it has missed.
+    CompletableFuture<T> result =
+        keyType.isOpen()
+            ? run.get()
+            : keyType
+                .pass(Read.LINEARIZABLE, CompletableFuture::allOf)
+                .thenCompose(checked -> run.get());
+    meters.writes().observe(begun, result).whenComplete(reply::settle);
     return reply;
   }
 
@@ -542,7 +556,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
     Consumer<Throwable> begun = meters.reads().begin();
     CompletableFuture<Scan<byte[], byte[]>> scanned =
-        onLayout(
+        on(
             now -> {
               if (!now.hasGroup(bytes)) {
                 throw new IllegalArgumentException(
@@ -571,19 +585,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
     Objects.requireNonNull(action, "action");
     Consumer<Scan<byte[], byte[]>> pages = page -> codecs.items(page).forEach(action);
     return ReplyFuture.of(
-        environment, scanPages(pages, () -> true, environment.callbackExecutor()));
-  }
-
-  private CompletableFuture<Long> scanPages(
-      Consumer<Scan<byte[], byte[]>> pages, BooleanSupplier needsMore, Executor executor) {
-    return onLayout(now -> new ShardScanner(access, now.shards(), pages, executor).run(needsMore));
-  }
-
-  private CompletableFuture<Long> examineKeys(KeyTypeCheck check) {
-    return scanPages(
-        page -> page.items().forEach(item -> check.examine(ShardKeyFormat.key(item.key()))),
-        check::needsMore,
-        CallbackRoutes.of(environment).extensions());
+        environment,
+        on(
+            now ->
+                new ShardScanner(access, now.shards(), pages, environment.callbackExecutor())
+                    .run()));
   }
 
   /**
@@ -758,13 +764,6 @@ public final class ShardedStore<K, V> implements Lifecycle {
 
   /** Calls {@code operation} with the newest layout, once there is one. Completes on a loop. */
   private <T> CompletableFuture<T> on(Function<ShardLayout, CompletableFuture<T>> operation) {
-    return keyType.isOpen()
-        ? onLayout(operation)
-        : keyType.pass(this::examineKeys, true, () -> onLayout(operation));
-  }
-
-  /** As {@link #on}, for an operation that looks up no key. */
-  private <T> CompletableFuture<T> onLayout(Function<ShardLayout, CompletableFuture<T>> operation) {
     if (scope.isClosed()) {
       return CompletableFuture.failedFuture(new RefusedException("store " + name + " is closed"));
     }

@@ -35,6 +35,7 @@ import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.consensus.store.typed.ActiveStoreWatch;
 import io.quorate.consensus.store.typed.KeyTypeGate;
+import io.quorate.consensus.store.typed.KeyTypeGateCache;
 import io.quorate.consensus.store.typed.UnknownFieldKeeper;
 import io.quorate.consensus.store.typed.WatchListener;
 import io.quorate.core.AgreedValue;
@@ -66,7 +67,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
 
 /**
  * A map that all its nodes agree on: every operation on it is linearizable, on every node. Writes
@@ -88,6 +88,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   private final Codec<K> keys;
   private final Codec<V> values;
   private final UnknownFieldKeeper unknownFields;
+  private final KeyTypeGateCache keyTypes;
   private final KeyTypeGate keyType;
   private final StoreCallMeter.Pair meters;
 
@@ -95,7 +96,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   private volatile CompletableFuture<Long> answering;
 
   ConsistentStore(StoreAccess access, KeptValues kept, Codec<K> keys, Codec<V> values) {
-    this(access, kept, keys, values, StoreCallMeter.Pair.NONE);
+    this(access, kept, keys, values, StoreCallMeter.Pair.NONE, new KeyTypeGateCache());
   }
 
   private ConsistentStore(
@@ -103,9 +104,11 @@ public final class ConsistentStore<K, V> implements Lifecycle {
       KeptValues kept,
       Codec<K> keys,
       Codec<V> values,
-      StoreCallMeter.Pair meters) {
+      StoreCallMeter.Pair meters,
+      KeyTypeGateCache keyTypes) {
     this.meters = meters;
-    this.keyType = KeyTypeGate.of(access, keys);
+    this.keyTypes = keyTypes;
+    this.keyType = keyTypes.gateOf(access, keys);
     this.access = access;
     this.kept = kept;
     this.keys = keys;
@@ -155,7 +158,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         new KeptValues(raft.environment(), raft.options().maxCommandBytes()),
         keys,
         values,
-        metersOf(raft.environment(), keys instanceof InternalKeyCodec ? "" : name));
+        metersOf(raft.environment(), keys instanceof InternalKeyCodec ? "" : name),
+        new KeyTypeGateCache());
   }
 
   /**
@@ -192,7 +196,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         new KeptValues(environment, options.maxCommandBytes()),
         keys,
         values,
-        metersOf(environment, keys instanceof InternalKeyCodec ? "" : name));
+        metersOf(environment, keys instanceof InternalKeyCodec ? "" : name),
+        new KeyTypeGateCache());
   }
 
   private static StoreCallMeter.Pair metersOf(Environment environment, String name) {
@@ -208,7 +213,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    * @since 0.4.0
    */
   public ConsistentStore<K, V> measuredAs(String name) {
-    return new ConsistentStore<>(access, kept, keys, values, metersOf(environment(), name));
+    return new ConsistentStore<>(
+        access, kept, keys, values, metersOf(environment(), name), keyTypes);
   }
 
   /**
@@ -242,11 +248,9 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         .reads()
         .observe(
             meters.reads().begin(),
-            keyType.isOpen() ? read(key, bytes, mode) : checked(mode, () -> read(key, bytes, mode)));
-  }
-
-  private <T> CompletableFuture<T> checked(Read mode, Supplier<CompletableFuture<T>> call) {
-    return ReplyFuture.of(environment(), keyType.pass(access, mode, call));
+            keyType.isOpen()
+                ? read(key, bytes, mode)
+                : ReplyFuture.of(environment(), keyType.pass(mode, () -> read(key, bytes, mode))));
   }
 
   private CompletableFuture<Optional<Versioned<V>>> read(K key, byte[] bytes, Read mode) {
@@ -420,7 +424,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         kept,
         Objects.requireNonNull(viewKeys, "viewKeys"),
         Objects.requireNonNull(viewValues, "viewValues"),
-        meters);
+        meters,
+        keyTypes);
   }
 
   /**
@@ -448,7 +453,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    * As {@link #watch(long, Consumer)}, for some keys, from now on, or with the present values.
    * Returns at once, even while the store has no leader. A watch from now on reports every write
    * that begins after this call, or a gap first. It may also report earlier writes: usually from
-   * just before, but of any age if the members are just restarting.
+   * just before, but after a restart of all members also those that this member had missed.
    */
   public StoreWatch watch(
       WatchOptions<K> options, Consumer<? super StoreEvent<K, V>> listener) {
@@ -674,7 +679,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   }
 
   private CompletableFuture<Long> write(K key, V value, long ttlMillis) {
-    if (unknownFields.isActive() || !keyType.isOpen()) {
+    if (unknownFields.isActive()) {
       // The write may wait, so it must not borrow the key.
       return submit(single(List.of(), put(key, value, ttlMillis)), StoreResult::version);
     }
@@ -739,7 +744,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
             meters.writes().begin(),
             keyType.isOpen()
                 ? send(command, answer)
-                : checked(Read.LINEARIZABLE, () -> send(command, answer)));
+                : ReplyFuture.of(environment(), keyType.pass(() -> send(command, answer))));
   }
 
   private <T> CompletableFuture<T> send(StoreCommand command, Function<StoreResult, T> answer) {

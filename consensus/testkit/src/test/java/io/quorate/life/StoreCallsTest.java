@@ -8,7 +8,7 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
+import io.quorate.core.OperationException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -58,6 +59,11 @@ class StoreCallsTest {
     @Override
     public byte[] keepUnknownFields(byte[] former, byte[] next) {
       return next;
+    }
+
+    @Override
+    public boolean hidesKey(byte[] stored) {
+      return encode(decode(stored)).length > stored.length;
     }
   }
 
@@ -116,13 +122,15 @@ class StoreCallsTest {
   @ParameterizedTest
   @ValueSource(strings = {"store", "sharded", "quorum", "eventual", "merging"})
   void a_changed_key_type_is_refused_and_the_former_one_still_finds_its_keys(String kind) {
-    await(open(kind, new Keys("")).put().apply("tea", 450L));
+    Prices former = open(kind, new Keys(""));
+    await(former.put().apply("tea", 450L));
+    IntStream.range(0, 40).forEach(i -> await(former.put().apply("item" + i, 1L)));
 
     Prices changed = restartWith(kind, new Keys(",region=0"));
     for (CompletableFuture<?> call :
-        List.of(changed.put().apply("tea", 1L), changed.get().apply("tea"))) {
+        List.of(changed.get().apply("tea"), changed.put().apply("mug", 1L))) {
       assertThatThrownBy(() -> await(call))
-          .hasRootCauseInstanceOf(RefusedException.class)
+          .hasRootCauseInstanceOf(OperationException.class)
           .hasMessageContaining("were not written with Keys[addedField=,region=0]");
     }
 

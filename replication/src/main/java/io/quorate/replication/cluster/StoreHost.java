@@ -34,6 +34,8 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Hosts one store on this node, for the application or for the cluster's maintenance. It owns the
@@ -47,6 +49,8 @@ import java.util.function.Supplier;
  * {@link #endClaim} itself, after its running calls have ended.
  */
 public final class StoreHost {
+  private static final Logger log = LoggerFactory.getLogger(StoreHost.class);
+
   private static final long IDLE_NANOS = 5_000_000_000L;
 
   /** The part of a store that exists once its files are open. */
@@ -269,12 +273,14 @@ public final class StoreHost {
    * whenever it is idle.
    */
   public <N extends Node> void begin(CompletableFuture<N> opening, Consumer<N> onOpen) {
-    begin(opening, onOpen, node -> CompletableFuture.allOf());
+    begin(opening, onOpen, node -> CompletableFuture.completedFuture(Optional.empty()));
   }
 
-  /** As the other method. Calls wait for {@code check}, and are refused if it fails. */
+  /** As the other method. Calls wait for {@code check}, and are refused if it objects. */
   public <N extends Node> void begin(
-      CompletableFuture<N> opening, Consumer<N> onOpen, Function<N, CompletableFuture<?>> check) {
+      CompletableFuture<N> opening,
+      Consumer<N> onOpen,
+      Function<N, CompletableFuture<Optional<String>>> check) {
     if (isForMaintenance()) {
       scope.every(
           IDLE_NANOS,
@@ -288,7 +294,7 @@ public final class StoreHost {
         (node, failure) -> {
           if (failure == null) {
             onOpen.accept(node);
-            check.apply(node).whenComplete((done, reason) -> openGate(reason));
+            check.apply(node).whenComplete(this::openGate);
             opened.complete(node);
           } else {
             Throwable cause = FailureInspector.cause(failure);
@@ -300,15 +306,17 @@ public final class StoreHost {
         });
   }
 
-  private void openGate(Throwable obstacle) {
-    if (obstacle == null) {
-      gate.open();
-    } else {
-      gate.refuse(
-          new RefusedException(
-              title + " was not opened: " + FailureInspector.reason(obstacle),
-              FailureInspector.cause(obstacle)));
+  private void openGate(Optional<String> objection, Throwable failure) {
+    if (failure != null) {
+      log.warn("store opened without its check store={}", id, failure);
     }
+    if (failure != null || objection.isEmpty()) {
+      gate.open();
+      return;
+    }
+    log.error("store refuses all calls store={} reason={}", id, objection.get());
+    stoppedBy = objection;
+    gate.refuse(new RefusedException(title + " was not opened: " + objection.get()));
   }
 
   /** Returns the meters of the store's calls, which are removed when it closes. */

@@ -131,7 +131,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
         host.claim().whenFree(() -> host.inOwnDirectory(opening)), this::opened, this::checkKeys);
   }
 
-  private CompletableFuture<?> checkKeys(EventualNode opened) {
+  private CompletableFuture<Optional<String>> checkKeys(EventualNode opened) {
     return opened.scan(page -> {}).checkKeyType(keys);
   }
 

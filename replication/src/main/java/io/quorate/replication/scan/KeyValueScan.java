@@ -242,38 +242,27 @@ public final class KeyValueScan {
     }
   }
 
-  /** Fails if {@code keys} can look up none of the stored keys, see {@link KeyTypeCheck}. */
-  public CompletableFuture<Void> checkKeyType(Codec<?> keys) {
-    if (!KeyTypeCheck.appliesTo(keys)) {
-      return CompletableFuture.completedFuture(null);
-    }
-    KeyTypeCheck check = new KeyTypeCheck(keys);
-    return calls
-        .<Boolean>begin(StoreCallRunner.NO_LIMIT, result -> examineFrom(0, check, result))
-        .thenRun(check::requireUnchanged);
+  /** The objection of a {@link KeyTypeCheck} to {@code keys}, given the first stored keys. */
+  public CompletableFuture<Optional<String>> checkKeyType(Codec<?> keys) {
+    return KeyTypeCheck.appliesTo(keys)
+        ? calls.begin(StoreCallRunner.NO_LIMIT, result -> checkFrom(0, keys, result))
+        : CompletableFuture.completedFuture(Optional.empty());
   }
 
-  private void examineFrom(int leaf, KeyTypeCheck check, CompletableFuture<Boolean> result) {
+  private void checkFrom(int leaf, Codec<?> keys, CompletableFuture<Optional<String>> result) {
     next(
         leaf,
         false,
         result,
-        page ->
-            FutureCombinators.onSuccess(
-                calls.aside(StoreCallRunner.NO_LIMIT, "the codec", () -> examine(page, check)),
-                result,
-                needsMore -> {
-                  if (needsMore && page.nextLeaf() < MerkleTree.LEAVES) {
-                    examineFrom(page.nextLeaf(), check, result);
-                  } else {
-                    result.complete(true);
-                  }
-                }));
-  }
-
-  /** Returns whether {@code check} needs further keys. */
-  private boolean examine(KeyScanPage page, KeyTypeCheck check) {
-    present(page).forEach(found -> check.examine(found.key().bytes()));
-    return check.needsMore();
+        page -> {
+          List<byte[]> stored = present(page).stream().map(found -> found.key().bytes()).toList();
+          if (stored.isEmpty() && page.nextLeaf() < MerkleTree.LEAVES) {
+            checkFrom(page.nextLeaf(), keys, result);
+          } else {
+            Callable<Optional<String>> check = () -> KeyTypeCheck.objection(keys, stored);
+            FutureCombinators.pipe(
+                calls.aside(StoreCallRunner.NO_LIMIT, "the codec", check), result);
+          }
+        });
   }
 }

@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.replica.FinalFailureClassifier;
+import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.RecentChanges;
 import io.quorate.consensus.store.state.StoreCommand;
@@ -265,7 +266,9 @@ public final class StoreRequestHandler {
     if (withAges) {
       withState(
           replica -> {
-            replica.indexAges().write(answer);
+            IndexAges ages = replica.indexAges();
+            boolean isOwn = request.from().equals(replica.replica().environment().self());
+            (isOwn ? ages.inSameProcess() : ages).write(answer);
             request.respond(answer.toByteArray());
           },
           () -> request.refuse("the replica has stopped"));

@@ -50,6 +50,7 @@ public class StoreMachineTest {
                 switch (method.getName()) {
                   case "fitting" -> arguments[0];
                   case "environment" -> environment;
+                  case "isFromEarlierProcess" -> false;
                   case "files" -> Optional.empty();
                   default -> null;
                 });

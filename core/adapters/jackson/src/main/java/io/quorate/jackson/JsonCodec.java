@@ -229,6 +229,12 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
     return mapper.writeValueAsBytes(merged);
   }
 
+  /** For the stores of this library. */
+  @Override
+  public boolean hidesKey(byte[] stored) {
+    return new ChangedKeyDetector(mapper, reader.getValueType()).isOfEarlierForm(stored);
+  }
+
   @Override
   public String toString() {
     return "JsonCodec of " + typeName;

@@ -111,10 +111,21 @@ class RollingUpdateTest {
     await(logins(User.class).put(new User("ada"), 1L));
 
     assertThatThrownBy(() -> await(logins(UserInRegion.class).get(new UserInRegion("ada", 0))))
-        .hasMessageContaining("keys were not written with JsonCodec of")
+        .hasMessageContaining("were not written with JsonCodec of")
         .hasMessageContaining("UserInRegion");
     assertThat(await(logins(UserOfTenant.class).get(new UserOfTenant("ada", Optional.empty()))))
         .isPresent();
+  }
+
+  record RenamedUser(String login) {}
+
+  @Test
+  void a_renamed_field_of_a_key_is_refused_and_a_newer_optional_one_is_not() {
+    await(logins(UserOfTenant.class).put(new UserOfTenant("ada", Optional.of("shop")), 1L));
+
+    assertThatThrownBy(() -> await(logins(RenamedUser.class).get(new RenamedUser("ada"))))
+        .hasMessageContaining("were not written with JsonCodec of");
+    assertThat(await(logins(User.class).get(new User("ada")))).isEmpty();
   }
 
   @Test

@@ -10,4 +10,10 @@ public interface EvolvingCodec<T> extends Codec<T> {
    * @throws IllegalArgumentException if such a field has no certain place in {@code next}
    */
   byte[] keepUnknownFields(byte[] former, byte[] next);
+
+  /**
+   * Returns whether {@code stored} is a key of an earlier form of this type, which now gives that
+   * key other bytes. The keys of a later form with further optional fields do not count.
+   */
+  boolean hidesKey(byte[] stored);
 }
