@@ -8,15 +8,10 @@ import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
-import io.quorate.replication.checkpoint.ShardInfo;
 import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.cluster.JobStoreRegistry;
-import java.io.ByteArrayOutputStream;
-import java.io.IOException;
-import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -190,45 +185,5 @@ class AbsentHoldersTest {
     killTrainers();
 
     assertThat(shop.await(open.apply("n1").latest()).orElseThrow().id()).isEqualTo(archived);
-  }
-
-  /** Keeps checkpoints with one shard in memory. */
-  private static final class MapArchive implements CheckpointArchive {
-    private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
-    private final Map<CheckpointId, byte[]> shards = new TreeMap<>();
-
-    @Override
-    public List<CheckpointId> list() {
-      return List.copyOf(manifests.keySet());
-    }
-
-    @Override
-    public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source)
-        throws IOException {
-      ByteArrayOutputStream out = new ByteArrayOutputStream();
-      source.writeTo(out);
-      shards.put(id, out.toByteArray());
-    }
-
-    @Override
-    public boolean writeManifest(CheckpointId id, byte[] manifest) {
-      return manifests.putIfAbsent(id, manifest) == null;
-    }
-
-    @Override
-    public byte[] readManifest(CheckpointId id) {
-      return manifests.get(id);
-    }
-
-    @Override
-    public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
-      out.write(shards.get(id));
-    }
-
-    @Override
-    public void delete(CheckpointId id) {
-      manifests.remove(id);
-      shards.remove(id);
-    }
   }
 }

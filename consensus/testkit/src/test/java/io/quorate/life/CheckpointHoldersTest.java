@@ -9,6 +9,7 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import io.quorate.core.storage.Storage;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
@@ -58,6 +59,12 @@ class CheckpointHoldersTest {
     return shop.node(node).disk().paths().stream()
         .filter(path -> path.startsWith("c/") && path.endsWith(name))
         .count();
+  }
+
+  private void lose(String node, CheckpointId id) {
+    Storage disk = shop.node(node).environment().storage();
+    disk.list("c/" + id).forEach(name -> disk.delete("c/" + id + "/" + name));
+    disk.delete("c/" + id);
   }
 
   private void saveOnTwoOfThree() {
@@ -188,7 +195,7 @@ class CheckpointHoldersTest {
     shop.succeed("can-stop n1");
     assertThat(shop.node("n1").disk().callCount() - calls).isLessThan(100);
 
-    List.of("n2", "n3").forEach(node -> shop.await(store(node).delete(small)));
+    List.of("n2", "n3").forEach(node -> lose(node, small));
     shop.node("n1").environment().storage().replace("c/" + large + "/pinned", new byte[0]);
     shop.succeed("can-stop n1");
     assertThat(files("n2", small + "/manifest") + files("n3", small + "/manifest")).isOne();
@@ -248,7 +255,7 @@ class CheckpointHoldersTest {
         .isLessThan(ids.size());
 
     CheckpointId sole = ids.get(20);
-    List.of("n2", "n3").forEach(node -> shop.await(store(node).delete(sole)));
+    List.of("n2", "n3").forEach(node -> lose(node, sole));
     shop.succeed("can-stop n1");
     assertThat(files("n2", sole + "/manifest") + files("n3", sole + "/manifest")).isOne();
   }

@@ -236,56 +236,71 @@ class SpareHolderTest {
         .noneMatch(path -> path.endsWith("pinned"));
   }
 
+  private void closeTrainers(List<String> trainers) {
+    trainers.forEach(node -> shop.node(node).closeGradually());
+    trainers.forEach(node -> shop.node(node).stop());
+    shop.simulation.runUntil(
+        () -> trainers.stream().noneMatch(node -> shop.node(node).isRunning()),
+        Duration.ofMinutes(1));
+    trainers.forEach(node -> shop.node(node).wipe());
+  }
+
   @Test
-  void a_checkpoint_that_both_trainers_have_deleted_does_not_return() {
+  void trainers_that_exit_right_after_their_job_leave_its_model_behind() {
+    job.train(TRAINERS, 1);
+    assertThat(spares()).isEmpty();
+    closeTrainers(TRAINERS);
+    shop.run(10);
+
+    assertThat(shop.await(store("n1").latest()).orElseThrow().step()).isEqualTo(2);
+  }
+
+  @Test
+  void three_of_seven_nodes_hand_their_model_to_a_fourth() {
+    for (String node : List.of("n6", "n7")) {
+      shop.start(node);
+      shop.run(2);
+      shop.succeed("add " + node + " --execute");
+    }
+    List<String> trainers = List.of("n5", "n6", "n7");
+    job.train(trainers, 1);
+    closeTrainers(trainers);
+    trainers.forEach(shop::restart);
+    shop.run(10);
+
+    assertThat(shop.await(store("n1").latest()).orElseThrow().step()).isEqualTo(2);
+  }
+
+  @Test
+  void voters_without_room_neither_take_the_last_checkpoint_nor_delay_the_closing() {
+    job.parameters = 200_000;
+    VOTERS.forEach(node -> shop.node(node).disk().freeBytes(7 << 20));
+    trainAndRest(1);
+    long beganNanos = shop.simulation.nowNanos();
+    closeTrainers(TRAINERS);
+
+    assertThat(shop.simulation.nowNanos() - beganNanos).isLessThan(2_000_000_000L);
+    assertThat(VOTERS).allMatch(node -> filesOn(node).findAny().isEmpty());
+  }
+
+  @Test
+  void one_deletion_reaches_the_other_trainer_and_a_spare_that_is_down() {
     TRAINERS.forEach(this::store);
     trainAndRest(1);
     CheckpointId good = shop.await(store("n4").latest()).orElseThrow().id();
     trainAndRest(2);
     CheckpointId bad = shop.await(store("n4").latest()).orElseThrow().id();
+    String spare = spares().get(0);
+    shop.node(spare).stop();
 
     shop.await(store("n4").delete(bad));
-    assertThat(filesOn(spares().get(0))).anyMatch(path -> path.contains(bad.toString()));
-    shop.await(store("n5").delete(bad));
-
-    assertThat(filesOn(spares().get(0))).noneMatch(path -> path.contains(bad.toString()));
+    assertThat(filesOn("n5")).noneMatch(path -> path.contains(bad.toString()));
+    assertThat(filesOn(spare)).anyMatch(path -> path.contains(bad.toString()));
+    shop.restart(spare);
     shop.run(65);
+
+    assertThat(filesOn(spare)).noneMatch(path -> path.contains(bad.toString()));
     assertThat(shop.await(store("n4").latest()).orElseThrow().id()).isEqualTo(good);
-  }
-
-  @Test
-  void the_only_node_that_has_opened_the_store_deletes_only_its_own_copy() {
-    shop.await(store("n1").ready());
-    shop.run(40);
-    shop.await(shop.store("n1", STORE).put().apply("ranker"));
-    shop.run(65);
-    CheckpointId id = shop.await(store("n1").latest()).orElseThrow().id();
-
-    shop.await(store("n1").delete(id));
-    shop.run(5);
-
-    assertThat(shop.await(store("n1").latest()).map(CheckpointInfo::id)).contains(id);
-  }
-
-  @Test
-  void the_third_copy_stays_if_the_other_trainer_has_lost_its_copy_without_deleting_it() {
-    TRAINERS.forEach(this::store);
-    job.parameters = 200_000;
-    trainAndRest(1);
-    String spare = spares().get(0);
-    CheckpointId id = shop.await(store("n4").latest()).orElseThrow().id();
-    shop.node("n5").wipe();
-    shop.node("n5").disk().freeBytes(7 << 20);
-    shop.node("n5").restart();
-    shop.run(20);
-    shop.node("n5").disk().freeBytes(job.parameters);
-    store("n5");
-    shop.run(5);
-
-    shop.await(store("n4").delete(id));
-    shop.run(30);
-
-    assertThat(filesOn(spare)).anyMatch(path -> path.endsWith(id + "/manifest"));
   }
 
   @Test

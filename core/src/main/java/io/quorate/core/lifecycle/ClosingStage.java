@@ -22,6 +22,8 @@ public enum ClosingStage {
   LOCKED_WORK,
   /** Message buses send the messages that they have accepted, and close. */
   PUBLISHES,
+  /** Trainers hand their last checkpoints to a node that stays. */
+  HANDOFFS,
   /** The components that were handed over to the cluster. */
   STORES,
   /** All other parts. The oldest of them release the locks and hand over leadership. */

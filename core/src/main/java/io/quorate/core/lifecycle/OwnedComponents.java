@@ -166,7 +166,7 @@ public final class OwnedComponents {
   }
 
   private Ending begin(Hook hook) {
-    boolean work = stageOf(hook).compareTo(ClosingStage.PUBLISHES) <= 0;
+    boolean work = stageOf(hook).compareTo(ClosingStage.HANDOFFS) <= 0;
     return new Ending(hook.component(), hook.run(), work);
   }
 

@@ -425,7 +425,7 @@ public final class RealEnvironment implements Environment {
   }
 
   private void endComponents() {
-    components.endUpTo(ClosingStage.PUBLISHES, OwnedComponents.WORK_NANOS, this);
+    components.endUpTo(ClosingStage.HANDOFFS, OwnedComponents.WORK_NANOS, this);
     long endNanos = clock.monotonicNanos() + closingTime.totalNanos();
     while (!components.isDone()) {
       components.endUpTo(ClosingStage.COMPONENTS, endNanos - clock.monotonicNanos(), this);

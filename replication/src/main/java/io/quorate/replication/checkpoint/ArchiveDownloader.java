@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,12 +22,17 @@ final class ArchiveDownloader {
   private final CheckpointArchive archive;
   private final ArchiveCheckpointIndex archived;
   private final CheckpointFiles files;
+  private final Predicate<CheckpointInfo> isDeleted;
 
   /** The last checkpoint that was reported as differing from the archive; null before the first. */
   private CheckpointId lastReported;
 
   ArchiveDownloader(
-      CheckpointArchive archive, ArchiveCheckpointIndex archived, CheckpointFiles files) {
+      CheckpointArchive archive,
+      ArchiveCheckpointIndex archived,
+      CheckpointFiles files,
+      Predicate<CheckpointInfo> isDeleted) {
+    this.isDeleted = isDeleted;
     this.archive = archive;
     this.archived = archived;
     this.files = files;
@@ -139,11 +145,11 @@ final class ArchiveDownloader {
     }
   }
 
-  /** Returns an empty result if the checkpoint belongs to another job. */
+  /** Returns an empty result if the checkpoint belongs to another job, or is deleted. */
   private Optional<CheckpointInfo> download(CheckpointId id, Optional<String> job)
       throws IOException {
     CheckpointInfo info = archived.info(id);
-    if (job.isPresent() && !job.get().equals(Retention.jobOf(info))) {
+    if ((job.isPresent() && !job.get().equals(Retention.jobOf(info))) || isDeleted.test(info)) {
       return Optional.empty();
     }
     if (files.prepareDownload(info)) {

@@ -2,12 +2,14 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.Metrics;
 import io.quorate.core.RefusedException;
 import io.quorate.core.argument.Text;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.StorageException;
+import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +22,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,6 +51,7 @@ final class ArchiveScheduler {
   /** The time in hundredths of a second has the 12 digits of an id until the year 2286. */
   private static final long MILLIS_PER_SEQUENCE = 10;
 
+  private final CheckpointArchive archive;
   private final ArchiveCheckpointIndex archived;
   private final ArchiveUploader uploads;
   private final ArchiveDownloader downloads;
@@ -103,6 +107,7 @@ final class ArchiveScheduler {
 
   private boolean isDeletionFailing;
   private boolean closed;
+  private volatile Predicate<CheckpointInfo> isDeleted = info -> false;
 
   /** A checkpoint for the archive, and the listener of its save. */
   private record Upload(CheckpointInfo info, SaveProgress progress) {}
@@ -121,7 +126,8 @@ final class ArchiveScheduler {
     ArchiveShardTransfer transfers = new ArchiveShardTransfer(archive, environment.clock());
     this.archived = new ArchiveCheckpointIndex(archive, transfers, options.keepLast());
     this.uploads = new ArchiveUploader(archive, archived, files, environment);
-    this.downloads = new ArchiveDownloader(archive, archived, files);
+    this.downloads = new ArchiveDownloader(archive, archived, files, info -> isDeleted.test(info));
+    this.archive = archive;
     this.files = files;
     this.scope = scope;
     this.uploading = environment.blockingExecutor(name + "-archive");
@@ -404,6 +410,38 @@ final class ArchiveScheduler {
               deletions--;
               settle((key, upload) -> false);
             });
+  }
+
+  /** Downloads none of the checkpoints that {@code deleted} selects. */
+  void exclude(Predicate<CheckpointInfo> deleted) {
+    isDeleted = deleted;
+  }
+
+  /** Completes with the archive's manifest of {@code id}; empty if it has none. */
+  CompletableFuture<Optional<CheckpointInfo>> describe(CheckpointId id) {
+    return watch("search for " + id, uploading, () -> manifestOf(id));
+  }
+
+  private Optional<CheckpointInfo> manifestOf(CheckpointId id) throws IOException {
+    return archived.newestFirst().contains(id) ? Optional.of(archived.info(id)) : Optional.empty();
+  }
+
+  /** Removes {@code id} from the archive if its deletion is recorded. */
+  CompletableFuture<Void> delete(CheckpointId id) {
+    return watch(
+        "deletion of " + id,
+        uploading,
+        () -> {
+          try {
+            if (manifestOf(id).filter(isDeleted).isPresent()) {
+              archive.delete(id);
+            }
+            return null;
+          } catch (IOException e) {
+            throw new IndeterminateException(
+                "checkpoint " + id + " is deleted, but may still be in the archive: " + e, e);
+          }
+        });
   }
 
   /** Downloads the newest checkpoint, of one job or of all, if it is newer than {@code local}. */

@@ -7,6 +7,7 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.CheckpointLostException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -77,15 +78,12 @@ final class CheckpointCopyMaintainer {
     this.placement = placement;
     this.spareCopies = new SpareCopyPolicy(placement, files, peers, zonePolicy);
     this.keepLast = keepLast;
+    peers.onKeep(this::keep);
     scope.every(ROUND_NANOS, this::restoreUnlessBusy);
   }
 
   boolean hasData() {
     return hasData;
-  }
-
-  SpareCopyPolicy spareCopies() {
-    return spareCopies;
   }
 
   /** Describes the newest checkpoint if this holder has no room for it. */
@@ -290,6 +288,29 @@ final class CheckpointCopyMaintainer {
                 scope);
   }
 
+  /** Fetches the checkpoint of a closing trainer. Fails unless this node has ample room. */
+  private CompletableFuture<Void> keep(NodeId trainer, CheckpointMessage.Keep keep) {
+    return peers
+        .onDisk(() -> files.isCommitted(keep.id()))
+        .thenCompose(isHere -> isHere ? DONE : fetchFrom(trainer, keep));
+  }
+
+  private CompletableFuture<Void> fetchFrom(NodeId trainer, CheckpointMessage.Keep keep) {
+    return peers
+        .describe(trainer, keep.id())
+        .thenCompose(info -> spareCopies.admit(info.bytes(), 2, keep.maxHolders()))
+        .thenComposeAsync(
+            admitted -> {
+              if (!admitted) {
+                throw new RefusedException(
+                    self + " has too little room, or the store has enough holders");
+              }
+              return peers.fetch(trainer, keep.id());
+            },
+            scope)
+        .thenCompose(fetched -> collect());
+  }
+
   /** Removes a copied pin if the source nodes have unpinned the checkpoint during the fetch. */
   private CompletableFuture<Void> confirmPin(CheckpointId id, CheckpointHolderSurvey holders) {
     List<NodeId> sources = holders.of(id);
@@ -377,7 +398,7 @@ final class CheckpointCopyMaintainer {
         .thenCompose(known -> jobOf(id, nodes.subList(0, nodes.size() - 1)));
   }
 
-  /** A checkpoint that is damaged on every holder is skipped, since no later round could help. */
+  /** Skips a checkpoint that is deleted, or damaged on every holder. No later round could help. */
   private CompletableFuture<Void> fetch(CheckpointId id, List<NodeId> nodes) {
     CompletableFuture<?> fetched = peers.fetch(nodes.get(0), id);
     for (NodeId other : nodes.subList(1, nodes.size())) {
@@ -389,7 +410,10 @@ final class CheckpointCopyMaintainer {
     }
     return fetched.handleAsync(
         (done, failure) -> {
-          if (failure != null && !CheckpointPeers.isDamage(failure)) {
+          if (failure != null
+              && FailureInspector.cause(failure) instanceof CheckpointLostException) {
+            log.debug("checkpoint not copied, it is deleted id={} nodes={}", id, nodes);
+          } else if (failure != null && !CheckpointPeers.isDamage(failure)) {
             throw new CompletionException(FailureInspector.cause(failure));
           } else if (failure != null) {
             log.warn("checkpoint not copied, it is damaged id={} nodes={}", id, nodes);

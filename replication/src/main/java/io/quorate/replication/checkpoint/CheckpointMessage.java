@@ -11,15 +11,16 @@ import io.quorate.core.codec.Codec;
  * <pre>
  * 1 byte    version, 1
  * 1 byte    kind: 1 List, 2 Begin, 3 Chunk, 4 Commit, 5 Describe, 6 Fetch, 7 Pin, 8 Unpin,
- *           9 Collect, 10 Delete; from protocol level 3: 11 IsSpare, 12 HasDeleted
+ *           9 Collect, 10 Delete, 11 IsSpare; from protocol level 4: 13 Keep
  * varint, text   sequence and origin (not in List, Collect and IsSpare)
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
  * Commit, Delete:   the manifest to the end
  * Pin, Unpin:    text holder
+ * Keep:     varint most holders
  * </pre>
  *
- * <p>Release 4aa5a810 knows neither Pin, Unpin, Collect nor Delete, and lists no pins.
+ * <p>Release 0.3.0 asks about a deletion with kind 12, and keeps its copies if that is refused.
  */
 sealed interface CheckpointMessage {
   /** List the checkpoints. Answered by a count and the ids, then each pinned id with its holder. */
@@ -57,8 +58,13 @@ sealed interface CheckpointMessage {
   /** Answered by one byte: whether no application has ever opened the store on the node. */
   record IsSpare() implements CheckpointMessage {}
 
-  /** Answered by one byte: whether the id is among the node's {@link RecentDeletions}. */
-  record HasDeleted(CheckpointId id) implements CheckpointMessage {}
+  /**
+   * Fetch this checkpoint from the sender, and become a holder unless the store has {@code
+   * maxHolders}. Answered by nothing once durable.
+   */
+  record Keep(CheckpointId id, int maxHolders) implements CheckpointMessage {
+    static final int LEVEL = 4;
+  }
 
   /** The table above. */
   Codec<CheckpointMessage> CODEC =
@@ -96,8 +102,9 @@ sealed interface CheckpointMessage {
             ManifestCodec.INSTANCE.write(out, delete.info);
           } else if (message instanceof IsSpare) {
             out.int8(11);
-          } else if (message instanceof HasDeleted hasDeleted) {
-            id(out.int8(12), hasDeleted.id);
+          } else if (message instanceof Keep keep) {
+            id(out.int8(13), keep.id);
+            out.varint(keep.maxHolders);
           } else {
             throw new AssertionError("unhandled message " + message);
           }
@@ -122,7 +129,7 @@ sealed interface CheckpointMessage {
             case 7 -> new Pin(id, in.text());
             case 8 -> new Unpin(id, in.text());
             case 10 -> new Delete(ManifestCodec.INSTANCE.read(in));
-            case 12 -> new HasDeleted(id);
+            case 13 -> new Keep(id, in.varint(Integer.MAX_VALUE, "holders"));
             default -> throw in.malformed("kind " + kind);
           };
         }

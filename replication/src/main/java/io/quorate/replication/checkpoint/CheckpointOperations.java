@@ -105,7 +105,10 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
     Spec spec =
         Spec.of(Spec.Data.LOCAL)
             .withDirectories(options.directory())
-            .withValues(host.valueName("options"), NewestCheckpointRecord.valueName(options));
+            .withValues(
+                host.valueName("options"),
+                NewestCheckpointRecord.valueName(options),
+                DeletionRecord.valueName(options));
     return new StoreHost.Part(spec, this, this::hasData, this::moveTo);
   }
 

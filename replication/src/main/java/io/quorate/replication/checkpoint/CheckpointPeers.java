@@ -20,6 +20,7 @@ import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.KeyValueConverter;
 import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.cluster.CheckpointLostException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -29,8 +30,10 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
+import java.util.function.Predicate;
 
 /**
  * Copies checkpoints to peers and back. A copy is verified by the node that receives it before it
@@ -68,6 +71,12 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   /** The time of the last piece of each checkpoint that a peer has pushed lately. */
   private final Map<CheckpointId, Long> receivedNanos = new TreeMap<>();
 
+  /** Set once the classes that use this one exist. */
+  private volatile Predicate<CheckpointInfo> isDeleted = info -> false;
+
+  private volatile BiFunction<NodeId, CheckpointMessage.Keep, CompletableFuture<Void>> keeper =
+      (from, keep) -> CompletableFuture.failedFuture(new RefusedException("the store is opening"));
+
   private volatile boolean closed;
 
   /**
@@ -101,6 +110,25 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   CheckpointHolderRoles roles() {
     return roles;
+  }
+
+  /** Refuses to fetch the checkpoints that {@code deleted} selects. */
+  void exclude(Predicate<CheckpointInfo> deleted) {
+    isDeleted = deleted;
+  }
+
+  /** Passes each {@link CheckpointMessage.Keep} to {@code handler}, on the loop. */
+  void onKeep(BiFunction<NodeId, CheckpointMessage.Keep, CompletableFuture<Void>> handler) {
+    keeper = handler;
+  }
+
+  /** Completes once {@code peer} has fetched the checkpoint. Fails for a node of 0.3.0. */
+  CompletableFuture<Void> offer(NodeId peer, CheckpointMessage.Keep keep) {
+    Duration timeout = Duration.ofNanos(LastCheckpointHandoff.HANDOFF_NANOS);
+    return channel
+        .requireLevel(peer, CheckpointMessage.Keep.LEVEL, timeout)
+        .thenCompose(understood -> ask(peer, keep, timeout))
+        .thenRun(() -> {});
   }
 
   /** Copies {@code info}, which is on this node, to {@code peer}. */
@@ -205,11 +233,19 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   private CompletableFuture<CheckpointInfo> fetchNow(NodeId peer, CheckpointId id) {
     return describe(peer, id)
+        .thenApply(this::requireUndeleted)
         .thenCompose(
             info ->
                 onDisk(() -> begin(id))
                     .thenCompose(there -> new ShardMover(peer, info, false).run())
                     .thenCompose(done -> onDisk(() -> commitCopy(info))));
+  }
+
+  private CheckpointInfo requireUndeleted(CheckpointInfo info) {
+    if (isDeleted.test(info)) {
+      throw new CheckpointLostException("checkpoint " + info.id() + " was deleted");
+    }
+    return info;
   }
 
   /** Which checkpoints {@code peer} has, newest first. */
@@ -228,16 +264,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
    * not answer.
    */
   CompletableFuture<Boolean> isSpare(NodeId peer) {
-    return askWhether(peer, new CheckpointMessage.IsSpare());
-  }
-
-  /** Asks whether {@code id} is among the {@link RecentDeletions} of {@code peer}. */
-  CompletableFuture<Boolean> hasDeleted(NodeId peer, CheckpointId id) {
-    return askWhether(peer, new CheckpointMessage.HasDeleted(id));
-  }
-
-  private CompletableFuture<Boolean> askWhether(NodeId peer, CheckpointMessage question) {
-    return ask(peer, question, options.copyTimeout()).thenApply(ByteReader::bool);
+    return ask(peer, new CheckpointMessage.IsSpare(), options.copyTimeout())
+        .thenApply(ByteReader::bool);
   }
 
   /** Sends {@code message} to {@code peer}; completes with whether it was carried out. */
@@ -258,6 +286,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       // A slow disk must not delay this answer.
       request.respond(new ByteWriter().bool(roles.isSpare()).toByteArray());
       return;
+    } else if (message instanceof CheckpointMessage.Keep keep) {
+      answer(request, keeper.apply(request.from(), keep).thenApply(kept -> new byte[0]));
+      return;
     }
     CompletableFuture<?> turn = CompletableFuture.completedFuture(null);
     if (message instanceof CheckpointMessage.Begin begin) {
@@ -272,15 +303,18 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       receivedNanos.put(chunk.id(), scope.nowNanos());
     }
     Set<CheckpointId> inUse = files.busy().all();
-    turn.thenCompose(free -> onDisk(() -> serve(message, inUse)))
-        .whenComplete(
-            (answer, failure) -> {
-              if (failure == null) {
-                request.respond(answer);
-              } else {
-                request.refuse(String.valueOf(FailureInspector.cause(failure).getMessage()));
-              }
-            });
+    answer(request, turn.thenCompose(free -> onDisk(() -> serve(message, inUse))));
+  }
+
+  private static void answer(Request request, CompletableFuture<byte[]> result) {
+    result.whenComplete(
+        (answer, failure) -> {
+          if (failure == null) {
+            request.respond(answer);
+          } else {
+            request.refuse(String.valueOf(FailureInspector.cause(failure).getMessage()));
+          }
+        });
   }
 
   private byte[] serve(CheckpointMessage message, Set<CheckpointId> inUse) {
@@ -307,8 +341,6 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       }
     } else if (message instanceof CheckpointMessage.Collect) {
       new Retention(files, keepLast.getAsInt()).collect(inUse);
-    } else if (message instanceof CheckpointMessage.HasDeleted asked) {
-      out.bool(RecentDeletions.of(environment).contains(options.directory(), asked.id()));
     } else if (message instanceof CheckpointMessage.Delete delete) {
       CheckpointId id = delete.info().id();
       if (files.isCommitted(id) && files.info(id).equals(delete.info())) {

@@ -10,6 +10,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** Saves and restores the checkpoints of all nodes through this one. Thread-safe. */
 record CheckpointRecovery(
@@ -115,10 +116,18 @@ record CheckpointRecovery(
             copies
                 .roles()
                 .becomeHolder(scope)
-                .thenCompose(holding -> store.onLane(() -> CheckpointBackup.read(files, in, held)))
+                .thenCompose(holding -> read(in, held))
                 .thenCompose(this::replicate)
                 .thenCompose(ids -> then.apply(ids).thenApply(done -> (long) ids.size()))
                 .whenComplete((count, failure) -> CheckpointBackup.release(files, held)));
+  }
+
+  /** A restore brings deleted checkpoints back too. */
+  private CompletableFuture<CheckpointBackup.Restored> read(
+      InputStream in, List<CheckpointBackup.Item> held) {
+    Supplier<CompletableFuture<CheckpointBackup.Restored>> reading =
+        () -> store.onLane(() -> CheckpointBackup.read(files, in, held));
+    return copies.deletions().map(record -> record.restore(reading)).orElseGet(reading);
   }
 
   private CompletableFuture<List<CheckpointId>> replicate(CheckpointBackup.Restored restored) {

@@ -168,11 +168,14 @@ public interface CheckpointStore extends Lifecycle {
   CompletableFuture<CheckpointInfo> fetch(CheckpointId id);
 
   /**
-   * Deletes this node's copy of {@code id}, if it has one. Is refused while the checkpoint is
-   * pinned or in use. Delete it on all nodes that have opened
-   * the store, or the lost copy may be made again. If a job has two trainers, the second of their
-   * calls also deletes the third copy of the job's checkpoint. That copy stays if a holder does not
-   * answer, or if the first trainer has restarted since its call.
+   * Deletes the checkpoint {@code id}, if it exists. In a cluster, the deletion is recorded and
+   * final: every node removes its copy, even one that is down now, and so does this store's
+   * archive. Only the restore of a backup brings the checkpoint back. Without a cluster, the call
+   * deletes only this node's copy.
+   *
+   * @return fails with {@link RefusedException} while the checkpoint is pinned or in use on this
+   *     node, or if only unreachable nodes may have it. A cluster needs a majority. After any
+   *     failure, the call may be repeated
    */
   CompletableFuture<Void> delete(CheckpointId id);
 

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.replication.calls.PeerZoneExchange;
@@ -29,7 +30,7 @@ final class Copies implements AutoCloseable {
   private static final StepRetryRule UNPINNING =
       StepRetryRule.pausing(1_000_000_000L, 10_000_000_000L).within(3_600_000_000_000L);
 
-  /** The longest wait for other nodes after a local deletion. */
+  /** The longest wait for other nodes after a deletion is recorded. */
   private static final long DELETION_NANOS = 1_000_000_000L;
 
   private final NodeId self;
@@ -38,13 +39,17 @@ final class Copies implements AutoCloseable {
   private final CheckpointFiles files;
   private final CheckpointPlacement placement;
 
-  /** Null without peers, like the following four. */
+  /** Null without peers, like the following five. */
   private final CheckpointPeers peers;
 
   private final CheckpointZonePolicy spread;
   private final CheckpointReplicator replicator;
   private final PeerCheckpointFinder finder;
   private final CheckpointCopyMaintainer upkeep;
+  private final LastCheckpointHandoff handoff;
+
+  /** Empty outside a cluster. */
+  private final Optional<DeletionRecord> deletions;
 
   /** A maintained store takes this option from other nodes. Read by any thread. */
   private volatile int keepLast;
@@ -69,12 +74,18 @@ final class Copies implements AutoCloseable {
     this.loop = new Scope(loop, environment.clock(), "the checkpoint store");
     this.files = files;
     this.placement = new CheckpointPlacement(self, this.loop, options, followsList);
+    this.deletions =
+        roles
+            .cluster()
+            .map(cluster -> cluster.agreed(DeletionRecord.valueName(options)))
+            .map(value -> new DeletionRecord(value, this.loop, disk, files, heardOf));
     if (!followsList && options.peers().isEmpty()) {
       this.peers = null;
       this.spread = null;
       this.replicator = null;
       this.finder = null;
       this.upkeep = null;
+      this.handoff = null;
       return;
     }
     this.peers =
@@ -91,6 +102,8 @@ final class Copies implements AutoCloseable {
     this.replicator = new CheckpointReplicator(placement, peers, spread, files.busy());
     this.finder = new PeerCheckpointFinder(placement, peers, spread, newest);
     this.upkeep = new CheckpointCopyMaintainer(placement, files, peers, spread, () -> keepLast);
+    this.handoff = new LastCheckpointHandoff(placement, files, peers, spread);
+    peers.exclude(this::isDeleted);
     if (!followsList) {
       loop.execute(upkeep::restoreSoon);
     }
@@ -266,16 +279,42 @@ final class Copies implements AutoCloseable {
             : peers.tell(holder, message));
   }
 
-  /** See {@link SpareCopyPolicy#deleteIfLast}. Waits only briefly, and never fails. */
-  CompletableFuture<Void> deleteOnSpares(CheckpointId id) {
-    CompletableFuture<Void> deleted =
-        upkeep().map(its -> its.spareCopies().deleteIfLast(id)).orElseGet(CompletableFuture::allOf);
-    BackgroundFailureLogger.watch(loop, "delete the spare copy of checkpoint " + id, deleted);
-    CompletableFuture<Void> awaited = deleted.handle((done, logged) -> null);
-    if (!awaited.isDone()) {
-      loop.finishAfter(DELETION_NANOS, () -> awaited.complete(null));
-    }
-    return awaited;
+  /** Empty outside a cluster. */
+  Optional<DeletionRecord> deletions() {
+    return deletions;
+  }
+
+  /** Returns whether {@code info} is known to be deleted in the cluster. Any thread. */
+  boolean isDeleted(CheckpointInfo info) {
+    return deletions.filter(record -> record.covers(info)).isPresent();
+  }
+
+  /** See {@link PeerCheckpointFinder#describeUnpinned}. */
+  CompletableFuture<Optional<CheckpointInfo>> describeUnpinned(
+      CheckpointId id, Optional<CheckpointInfo> own) {
+    return finder.describeUnpinned(id, own);
+  }
+
+  /**
+   * Removes the other holders' copies of a checkpoint whose deletion is recorded. Waits only
+   * briefly, and never fails, since a holder that misses the message reads the record later.
+   */
+  CompletableFuture<Void> deleteOnPeers(CheckpointInfo info) {
+    CompletableFuture<Void> told = new CompletableFuture<>();
+    loop.then(
+        FutureCombinators.all(
+            roles.otherHolders().stream()
+                .filter(placement.listed()::contains)
+                .map(holder -> peers.tell(holder, new CheckpointMessage.Delete(info)))
+                .toList()),
+        (all, never) -> told.complete(null));
+    loop.finishAfter(DELETION_NANOS, () -> told.complete(null));
+    return told;
+  }
+
+  /** See {@link LastCheckpointHandoff#run}. Any thread. */
+  CompletableFuture<Void> handOffLast() {
+    return loop.call(handoff::run);
   }
 
   /** Makes the ids of {@code restored} free on the peers, see {@link ConflictingCheckpointCleaner}. */
@@ -311,6 +350,7 @@ final class Copies implements AutoCloseable {
   @Override
   public void close() {
     loop.close();
+    deletions.ifPresent(DeletionRecord::close);
     if (peers != null) {
       peers.close();
       spread.close();

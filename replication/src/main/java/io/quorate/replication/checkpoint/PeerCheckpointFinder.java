@@ -157,6 +157,27 @@ final class PeerCheckpointFinder {
             });
   }
 
+  /**
+   * Completes with the manifest of {@code id}, which is {@code own} if this node has it; empty if
+   * no holder has it. Fails if a peer has pinned it, or if only absent holders may have it.
+   */
+  CompletableFuture<Optional<CheckpointInfo>> describeUnpinned(
+      CheckpointId id, Optional<CheckpointInfo> own) {
+    return (own.isPresent() ? askWitnesses() : askAll(placement.peersAndSpares()))
+        .thenCompose(
+            survey -> {
+              if (survey.pins().containsKey(id)) {
+                throw new RefusedException("checkpoint " + id + " is pinned on another node");
+              } else if (own.isEmpty() && !survey.of(id).isEmpty()) {
+                return peers.describe(survey.of(id).get(0), id).thenApply(Optional::of);
+              } else if (own.isEmpty() && !absentHolders(survey).isEmpty()) {
+                throw new RefusedException(
+                    absentHolders(survey) + " do not answer, and may have checkpoint " + id);
+              }
+              return CompletableFuture.completedFuture(own);
+            });
+  }
+
   /** The keepers and spares among {@code nodes} that do not list their checkpoints. */
   CompletableFuture<List<NodeId>> unreachable(List<NodeId> nodes) {
     List<NodeId> asked = nodes.stream().filter(placement.peersAndSpares()::contains).toList();

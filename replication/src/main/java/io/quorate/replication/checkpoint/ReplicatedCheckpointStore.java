@@ -116,6 +116,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.operations =
         new CheckpointOperations(environment, loop, host, this, copies, files);
     this.archiver = archive.map(its -> new ArchiveScheduler(environment, options, scope, its, files));
+    archiver.ifPresent(its -> its.exclude(copies::isDeleted));
     this.pinner = new CheckpointPinner(this, scope, files, copies, archiver);
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::stop);
   }
@@ -136,11 +137,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     StoreHost host = store.host;
     host.adopt(cluster, store, store.operations.part(options));
     host.ownLast(cluster.watchNodes(store.operations::follow));
+    store.copies.deletions().ifPresent(DeletionRecord::follow);
     SharedRetention shared = new SharedRetention(cluster, host, options, store.copies);
     if (host.isForMaintenance()) {
       host.ownLast(shared.follow());
     } else {
       store.shareRetention = shared.publish();
+      host.own(ClosingStage.HANDOFFS.add(cluster.environment(), store.copies::handOffLast));
       CatalogAccess catalog = CatalogAccess.of(cluster);
       store.offerToJobs(
           new JobPlacement(store.copies, Optional.of(() -> catalog.holders(host.id()))));
@@ -407,8 +410,14 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     NewestCheckpointFinder local = new NewestCheckpointFinder(files, readOnly);
     return whenFormed(
         () ->
-            scope
-                .blocking(directory, () -> job.map(local::findOf).orElseGet(local::find))
+            copies
+                .deletions()
+                .map(DeletionRecord::refresh)
+                .orElseGet(CompletableFuture::allOf)
+                .thenCompose(
+                    purged ->
+                        scope.blocking(
+                            directory, () -> job.map(local::findOf).orElseGet(local::find)))
                 .thenCompose(
                     here ->
                         copies
@@ -436,29 +445,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Void> delete(CheckpointId id) {
-    required("id", id);
-    return calls.begin(
-        StoreCallRunner.NO_LIMIT,
-        result ->
-            scope
-                .blocking(directory, () -> deleteOwn(id))
-                .thenCompose(
-                    wasHere -> wasHere ? copies.deleteOnSpares(id) : CompletableFuture.allOf())
-                .whenComplete((done, failure) -> finish(result, null, failure)));
-  }
-
-  /** Returns whether this node had the checkpoint. Blocks. */
-  private boolean deleteOwn(CheckpointId id) {
-    requireWritable();
-    if (files.pinned(id) || busy.all().contains(id)) {
-      throw new RefusedException("checkpoint " + id + " is pinned or in use");
-    }
-    boolean wasHere = files.isCommitted(id);
-    files.delete(id);
-    if (wasHere) {
-      RecentDeletions.of(environment).add(options.directory(), id);
-    }
-    return wasHere;
+    return new CheckpointDeleter(this, files, copies, archiver).delete(required("id", id));
   }
 
   @Override

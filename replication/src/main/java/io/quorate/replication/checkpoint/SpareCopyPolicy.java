@@ -10,8 +10,8 @@ import java.util.concurrent.CompletableFuture;
 /**
  * Decides whether a spare takes a copy of a checkpoint. No application has opened the store on such
  * a node, and it may be a small voter, so it needs ample room. A standby may become the third
- * holder, which keeps a model if both trainers lose their disks. It never becomes the fourth, since
- * a save on four holders may need three copies. Owned by the event loop.
+ * holder, which keeps a model if both trainers lose their disks. Only a closing trainer makes it a
+ * later holder, since a save on four holders may need three copies. Owned by the event loop.
  */
 final class SpareCopyPolicy {
   private static final int MAX_HOLDERS = 3;
@@ -127,59 +127,25 @@ final class SpareCopyPolicy {
    * @param copies the number of nodes that have the checkpoint
    */
   CompletableFuture<Boolean> admit(long bytes, int copies) {
+    return admit(bytes, copies, MAX_HOLDERS);
+  }
+
+  /** As {@link #admit(long, int)}, for a store that may have {@code maxHolders}. */
+  CompletableFuture<Boolean> admit(long bytes, int copies, int maxHolders) {
     boolean isStandby = roles.isStandby(self);
     boolean isThird = isStandby || copies > 1;
     return peers
         .onDisk(() -> isThird ? hasAmpleRoom(bytes) : files.usableBytes() / NEEDED_ROOM > bytes)
         .thenCompose(
-            hasRoom -> hasRoom && isStandby ? join() : CompletableFuture.completedFuture(hasRoom));
+            hasRoom ->
+                hasRoom && isStandby
+                    ? roles.joinHolders(maxHolders, placement.listed())
+                    : CompletableFuture.completedFuture(hasRoom));
   }
 
   /** Returns whether a third copy fits, and leaves at least half of the space free. Blocks. */
   private boolean hasAmpleRoom(long bytes) {
     long usableBytes = files.usableBytes();
     return usableBytes / AMPLE_ROOM > bytes && usableBytes - bytes > files.usedBytes() + bytes;
-  }
-
-  /**
-   * Deletes the third copy of a job's checkpoint if the other trainer has deleted its copy too. No
-   * application runs on a spare, and the other holders would copy the checkpoint back. A trainer
-   * that only lacks the checkpoint may still need it.
-   */
-  CompletableFuture<Void> deleteIfLast(CheckpointId id) {
-    if (!allowsThirdCopy()) {
-      return CompletableFuture.allOf();
-    }
-    List<NodeId> others = otherHolders();
-    return CheckpointHolderSurvey.ask(peers, others, others.size(), placement.scope())
-        .thenCompose(
-            survey ->
-                survey.of(id).size() == 1
-                        && survey.without(id).size() == 1
-                        && !survey.pins().containsKey(id)
-                    ? deleteIfThird(id, survey.of(id).get(0), survey.without(id).get(0))
-                    : CompletableFuture.allOf());
-  }
-
-  private CompletableFuture<Void> deleteIfThird(CheckpointId id, NodeId holder, NodeId trainer) {
-    return FutureCombinators.values(List.of(peers.isSpare(holder), peers.hasDeleted(trainer, id)))
-        .thenCompose(
-            answers ->
-                answers.contains(false) ? CompletableFuture.allOf() : deleteIfOfJob(id, holder));
-  }
-
-  /** Deletes the copy only if it belongs to a job. Other saves may have counted that copy. */
-  private CompletableFuture<Void> deleteIfOfJob(CheckpointId id, NodeId holder) {
-    return peers
-        .describe(holder, id)
-        .thenCompose(
-            info ->
-                Retention.jobOf(info).isEmpty()
-                    ? CompletableFuture.allOf()
-                    : peers.delete(holder, info));
-  }
-
-  private CompletableFuture<Boolean> join() {
-    return roles.joinHolders(MAX_HOLDERS, placement.listed());
   }
 }

@@ -10,11 +10,11 @@ import org.junit.jupiter.api.Test;
 
 class CheckpointMessageTest {
   @Test
-  void the_messages_of_level_3_keep_their_bytes() {
+  void the_messages_about_spares_keep_their_bytes() {
     CheckpointId id = new CheckpointId(7, NodeId.of("n1"));
 
     assertForm(new CheckpointMessage.IsSpare(), new byte[] {1, 11});
-    assertForm(new CheckpointMessage.HasDeleted(id), new byte[] {1, 12, 7, 2, 'n', '1'});
+    assertForm(new CheckpointMessage.Keep(id, 3), new byte[] {1, 13, 7, 2, 'n', '1', 3});
   }
 
   private static void assertForm(CheckpointMessage message, byte[] bytes) {

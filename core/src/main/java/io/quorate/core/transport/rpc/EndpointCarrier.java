@@ -13,7 +13,7 @@ public interface EndpointCarrier extends PeerCheckingTransport {
   int LOWEST_LEVEL = 3;
 
   /** The newest level of this release. A release that adds a kind of message raises it by one. */
-  int NEWEST_LEVEL = 3;
+  int NEWEST_LEVEL = 4;
 
   /** See {@link io.quorate.core.transport.Transport#isReceivingSlowly}. */
   long SLOW_FRAME_NANOS = 50_000_000;

@@ -1,0 +1,128 @@
+package io.quorate.life;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.replication.checkpoint.CheckpointArchive;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointOptions;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The deletion of a checkpoint holds for the whole cluster. */
+@Tag("slow")
+class CheckpointDeletionTest {
+  private static final List<String> NODES = List.of("n1", "n2", "n3");
+
+  @AutoClose private final OperatedStores shop = new OperatedStores(3, "checkpoints/c");
+
+  private CheckpointStore store(String node) {
+    return (CheckpointStore) shop.store(node, "checkpoints/c").component();
+  }
+
+  private CheckpointId save(CheckpointStore store, long step) {
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[9]));
+    CheckpointId id = shop.await(store.save(step, Map.of(), shards, SaveProgress.NONE)).id();
+    shop.run(1);
+    return id;
+  }
+
+  private long newestStep(CheckpointStore store) {
+    return shop.await(store.latest()).orElseThrow().step();
+  }
+
+  private List<String> holdersOf(CheckpointId id) {
+    return NODES.stream()
+        .filter(node -> shop.node(node).disk().paths().contains("c/" + id + "/manifest"))
+        .toList();
+  }
+
+  @Test
+  void a_holder_that_was_cut_off_does_not_bring_the_checkpoint_back() {
+    save(store("n1"), 1);
+    CheckpointId spoiled = save(store("n1"), 2);
+    shop.simulation.network().isolate(NodeId.of("n3"));
+    shop.run(5);
+    shop.await(store("n1").delete(spoiled));
+    assertThat(holdersOf(spoiled)).containsExactly("n3");
+
+    shop.simulation.network().heal();
+    assertThat(NODES).map(node -> newestStep(store(node))).containsOnly(1L);
+    shop.run(65);
+    assertThat(holdersOf(spoiled)).isEmpty();
+  }
+
+  @Test
+  void a_node_without_a_copy_deletes_a_checkpoint_unless_it_is_pinned() {
+    shop.node("n3").stop();
+    CheckpointId id = save(store("n1"), 1);
+    shop.await(store("n1").pin(id));
+    shop.restart("n3");
+    assertThatThrownBy(() -> shop.await(store("n3").delete(id))).hasMessageContaining("pinned");
+    shop.await(store("n1").unpin(id));
+    shop.run(1);
+    assertThat(holdersOf(id)).containsExactly("n1", "n2");
+
+    shop.await(store("n3").delete(id));
+    assertThat(holdersOf(id)).isEmpty();
+  }
+
+  @Test
+  void all_nodes_may_delete_at_once_and_the_id_is_not_used_again() {
+    CheckpointId id = save(store("n1"), 1);
+    NODES.stream().map(node -> store(node).delete(id)).toList().forEach(shop::await);
+    NODES.forEach(shop::restart);
+    shop.run(5);
+
+    assertThat(save(store("n1"), 2)).isGreaterThan(id);
+    assertThat(newestStep(store("n2"))).isEqualTo(2);
+  }
+
+  @Test
+  void a_deletion_without_a_majority_fails_and_keeps_the_copy() {
+    CheckpointId id = save(store("n1"), 1);
+    List.of("n2", "n3").forEach(node -> shop.node(node).stop());
+    shop.run(5);
+
+    assertThatThrownBy(() -> shop.await(store("n1").delete(id)))
+        .hasCauseInstanceOf(OperationException.class);
+    assertThat(holdersOf(id)).isEqualTo(NODES);
+  }
+
+  @Test
+  void a_restore_brings_a_deleted_checkpoint_back() {
+    CheckpointId id = save(store("n1"), 1);
+    byte[] backup = shop.succeed("backup -").output();
+    shop.await(store("n1").delete(id));
+    shop.succeed("restore - --merge --execute", backup);
+    shop.run(65);
+
+    assertThat(NODES).map(node -> newestStep(store(node))).containsOnly(1L);
+  }
+
+  @Test
+  void an_archive_does_not_bring_the_checkpoint_back() throws IOException {
+    CheckpointArchive archive = new MapArchive();
+    CheckpointOptions options = CheckpointOptions.defaults();
+    CheckpointStore trainer = CheckpointStore.open(shop.cluster("n1"), "a", options, archive);
+    CheckpointStore reader = CheckpointStore.open(shop.cluster("n2"), "a");
+    CheckpointId good = save(trainer, 1);
+    CheckpointId spoiled = save(trainer, 2);
+
+    shop.await(reader.delete(spoiled));
+    assertThat(archive.list()).contains(spoiled);
+    assertThat(newestStep(trainer)).isOne();
+
+    shop.await(trainer.delete(spoiled));
+    assertThat(archive.list()).containsExactly(good);
+  }
+}

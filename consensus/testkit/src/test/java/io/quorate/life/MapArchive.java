@@ -1,0 +1,51 @@
+package io.quorate.life;
+
+import io.quorate.replication.checkpoint.CheckpointArchive;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.ShardInfo;
+import io.quorate.replication.checkpoint.ShardSource;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** An archive in memory, for checkpoints with one shard. */
+final class MapArchive implements CheckpointArchive {
+  private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
+  private final Map<CheckpointId, byte[]> shards = new TreeMap<>();
+
+  @Override
+  public List<CheckpointId> list() {
+    return List.copyOf(manifests.keySet());
+  }
+
+  @Override
+  public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    source.writeTo(out);
+    shards.put(id, out.toByteArray());
+  }
+
+  @Override
+  public boolean writeManifest(CheckpointId id, byte[] manifest) {
+    return manifests.putIfAbsent(id, manifest) == null;
+  }
+
+  @Override
+  public byte[] readManifest(CheckpointId id) {
+    return manifests.get(id);
+  }
+
+  @Override
+  public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
+    out.write(shards.get(id));
+  }
+
+  @Override
+  public void delete(CheckpointId id) {
+    manifests.remove(id);
+    shards.remove(id);
+  }
+}
