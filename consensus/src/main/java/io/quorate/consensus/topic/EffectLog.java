@@ -215,7 +215,7 @@ final class EffectLog {
 
   private static long bytesOf(BrokerEffect effect) {
     if (effect instanceof BrokerEffect.Deliver delivery) {
-      return EFFECT_BYTES + delivery.encoded().sizeBytes();
+      return EFFECT_BYTES + delivery.sizeBytes();
     } else if (effect instanceof BrokerEffect.DeliverRun run) {
       return (long) EFFECT_BYTES * run.count() + run.sizeBytes();
     }

@@ -69,6 +69,11 @@ public sealed interface BrokerEffect {
       return encoded.key();
     }
 
+    /** As {@link Message#sizeBytes}. */
+    public int sizeBytes() {
+      return encoded.sizeBytes();
+    }
+
     /** The same delivery of a message that was stored at {@code timestampMillis}. */
     public Deliver withTimestamp(long timestampMillis) {
       return new Deliver(
