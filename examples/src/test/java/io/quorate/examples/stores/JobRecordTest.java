@@ -10,6 +10,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.GradientCodec;
+import io.quorate.replication.training.GradientFunction;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.MasterBuilder;
 import io.quorate.replication.training.Optimizer;
@@ -61,6 +62,9 @@ class JobRecordTest {
               new TrainingOptions.Limits(Duration.ofMinutes(2), Duration.ofSeconds(2), 10, 3));
   private Fleet<Cluster> fleet;
   private long brokenStep = -1;
+  private String frozen = "";
+  private boolean repeats;
+  private Optimizer optimizer = Optimizer.sgd(0.01);
 
   private void start(String nodes) {
     fleet = new Fleet<>(1, nodes, cluster -> cluster).ready();
@@ -82,6 +86,31 @@ class JobRecordTest {
     return new Loss(1, 1);
   }
 
+  private final class Gradient implements GradientFunction<Long> {
+    private final String frozenDigest;
+    private final boolean repeatsParameters;
+
+    Gradient(String frozenDigest, boolean repeatsParameters) {
+      this.frozenDigest = frozenDigest;
+      this.repeatsParameters = repeatsParameters;
+    }
+
+    @Override
+    public Loss compute(float[] model, Long step, float[] sum, StepContext context) {
+      return gradient(model, step, sum, context);
+    }
+
+    @Override
+    public String frozenDigest() {
+      return frozenDigest;
+    }
+
+    @Override
+    public boolean repeatsParameters() {
+      return repeatsParameters;
+    }
+  }
+
   private void open(String nodes) {
     open(nodes, master -> master);
   }
@@ -97,7 +126,7 @@ class JobRecordTest {
     for (String name : nodes.split(" ", -1)) {
       Environment node = fleet.on(name).environment();
       MasterBuilder master =
-          TrainingMaster.builder(node, options, Optimizer.sgd(0.01))
+          TrainingMaster.builder(node, options, optimizer)
               .initial(new float[4])
               .steps(STEPS)
               .listener(listener);
@@ -107,7 +136,8 @@ class JobRecordTest {
               fleet.on(name),
               options,
               change.apply(master),
-              TrainingWorker.builder(node, options, this::gradient, BATCHES).parameters(4)));
+              TrainingWorker.builder(node, options, new Gradient(frozen, repeats), BATCHES)
+                  .parameters(4)));
     }
   }
 
@@ -277,6 +307,42 @@ class JobRecordTest {
 
     open("a b", master -> master.run(7));
     assertThat(fleet.await(jobs.get("a").model()).metadata()).containsEntry("run", "7");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"old, old, true", "'', new, true", "old, '', true", "old, new, false"})
+  void a_run_resumes_unless_it_knows_other_frozen_values(
+      String before, String after, boolean resumes) {
+    start("a b c");
+    frozen = before;
+    open("a b");
+    masterAfter(15);
+    fleet.restartAll();
+    frozen = after;
+    open("a b");
+
+    if (resumes) {
+      assertThat(fleet.await(jobs.get("a").model()).metadata()).doesNotContainKey("data");
+    } else {
+      assertAllFail("has other frozen values than the run: new, expected old");
+    }
+  }
+
+  @Test
+  void only_a_new_job_that_clips_refuses_weights_that_count_twice() {
+    start("a b c");
+    TrainingOptions earlier = options;
+    repeats = true;
+    open("a b", master -> master.run(1));
+    model(STEPS);
+
+    optimizer = optimizer.clipped(1);
+    open("a b", master -> master.run(2));
+    model(STEPS);
+
+    options = TrainingOptions.of("successor", earlier.model(), 2, 1);
+    open("a b");
+    assertAllFail("call withStrictLayout()");
   }
 
   @Test

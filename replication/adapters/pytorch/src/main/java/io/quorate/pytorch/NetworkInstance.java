@@ -205,6 +205,25 @@ final class NetworkInstance implements AutoCloseable {
         .order(ByteOrder.nativeOrder());
   }
 
+  /** Returns whether two of the {@link #weights} are one tensor. */
+  boolean repeatsWeights() {
+    Map<Weight, Integer> firstValues = new IdentityHashMap<>();
+    List<Weight> shareable =
+        weights.stream()
+            .filter(weight -> scripted.contains(weight.parameter) && weight.length > 0)
+            .toList();
+    // A tied tensor has the memory of its last weight, so the search runs backwards.
+    boolean repeats = false;
+    for (int i = shareable.size() - 1; i >= 0 && !repeats; i--) {
+      Weight weight = shareable.get(i);
+      repeats = isAdopted(weight.parameter);
+      firstValues.put(weight, weight.memory.getInt(0));
+      setFirst(weight, ADOPTED);
+    }
+    firstValues.forEach(this::setFirst);
+    return repeats;
+  }
+
   int size() {
     return size;
   }

@@ -60,12 +60,16 @@ public final class TorchModel<B> implements AutoCloseable {
 
   private final String identity;
 
+  /** True if tied weights of a script count twice. */
+  private final boolean repeats;
+
   private TorchModel(NetworkInstancePool instances, Shape input, Objective<B> objective) {
     this.instances = instances;
     this.input = Objects.requireNonNull(input, "input");
     this.objective = Objects.requireNonNull(objective, "objective");
     NetworkInstance first = instances.take();
     size = first.size();
+    repeats = first.repeatsWeights();
     layout = ModelNameDigest.of(first);
     identity =
         instances.ties() ? ModelNameDigest.of(layout, first.tensors().frozenValues()) : layout;
@@ -136,8 +140,9 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * The same model, whose {@link #name} also covers the frozen values, and whose {@link #size}
-   * counts the tied weights of a script once. Use it for new jobs. If the network has such tensors,
-   * a job cannot resume the checkpoints that it wrote without this method.
+   * counts the tied weights of a script once. A new job needs it to clip or group tied weights. If
+   * the network has such tensors, a job cannot resume the checkpoints that it wrote without this
+   * method.
    */
   public TorchModel<B> withStrictLayout() {
     return new TorchModel<>(instances.tied(), input, objective);
@@ -307,9 +312,33 @@ public final class TorchModel<B> implements AutoCloseable {
     }
   }
 
-  /** The function that computes gradients, for a {@code TrainingWorker} with any parallelism. */
+  /**
+   * The function that computes gradients, for a {@code TrainingWorker} with any parallelism. It
+   * lets the master compare the frozen values, even without the strict layout.
+   */
   public GradientFunction<B> gradient() {
-    return this::compute;
+    return new GradientFunction<>() {
+      @Override
+      public Loss compute(float[] parameters, B batch, float[] sum, StepContext context) {
+        return TorchModel.this.compute(parameters, batch, sum, context);
+      }
+
+      @Override
+      public String frozenDigest() {
+        NetworkInstance instance = instances.take();
+        try {
+          List<float[]> frozen = instances.ties() ? List.of() : instance.tensors().frozenValues();
+          return frozen.isEmpty() ? "" : ModelNameDigest.of(layout, frozen);
+        } finally {
+          instances.putBack(instance);
+        }
+      }
+
+      @Override
+      public boolean repeatsParameters() {
+        return repeats;
+      }
+    };
   }
 
   private static boolean isEmpty(Object batch) {

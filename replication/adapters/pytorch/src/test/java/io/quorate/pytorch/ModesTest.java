@@ -7,10 +7,12 @@ import static org.assertj.core.api.Assertions.within;
 import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Activation;
 import ai.djl.nn.Block;
+import ai.djl.nn.Parameter;
 import ai.djl.nn.SequentialBlock;
 import ai.djl.nn.core.Linear;
 import ai.djl.nn.norm.BatchNorm;
 import ai.djl.nn.norm.Dropout;
+import ai.djl.training.initializer.ConstantInitializer;
 import io.quorate.replication.training.ParameterLayout;
 import io.quorate.replication.training.Weights;
 import io.quorate.resilience.serving.Model;
@@ -120,6 +122,31 @@ class ModesTest {
     }
   }
 
+  private TorchModel<float[]> withFrozenScale(float scale) {
+    return TorchModel.of(
+        () -> {
+          Linear frozen = Linear.builder().setUnits(1).optBias(false).build();
+          frozen.setInitializer(new ConstantInitializer(scale), Parameter.Type.WEIGHT);
+          frozen.freezeParameters(true);
+          return new SequentialBlock().add(frozen).add(Linear.builder().setUnits(1).build());
+        },
+        INPUT,
+        SUM);
+  }
+
+  @Test
+  void other_frozen_values_keep_the_name_and_change_the_digest_of_the_gradient() {
+    try (TorchModel<float[]> model = withFrozenScale(2);
+        TorchModel<float[]> same = withFrozenScale(2);
+        TorchModel<float[]> other = withFrozenScale(3)) {
+      assertThat(other.name("v1")).isEqualTo(model.name("v1"));
+      assertThat(model.gradient().frozenDigest())
+          .isEqualTo(same.gradient().frozenDigest())
+          .isNotEqualTo(other.gradient().frozenDigest());
+      assertThat(model.gradient().repeatsParameters()).isFalse();
+    }
+  }
+
   @Test
   void tied_weights_count_once() throws Exception {
     ScriptModule part = ScriptModule.scale("torch.mul(x, self.weight)");
@@ -132,6 +159,9 @@ class ModesTest {
       assertThat(model.initial(0)).containsExactly(1);
       assertThat(Gradients.of(model, new float[] {3}, BATCH, 0).sum()).containsExactly(2 * 3 * 80);
       assertThat(plain.size()).isEqualTo(2);
+      assertThat(plain.gradient().repeatsParameters()).isTrue();
+      assertThat(model.gradient().repeatsParameters()).isFalse();
+      assertThat(Gradients.of(plain, plain.initial(0), BATCH, 0).sum()).containsExactly(160, 160);
     }
   }
 

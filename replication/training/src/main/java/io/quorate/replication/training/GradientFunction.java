@@ -30,4 +30,26 @@ public interface GradientFunction<B> {
    */
   Loss compute(float[] parameters, B batch, float[] gradientSum, StepContext context)
       throws Exception;
+
+  /**
+   * A digest of the values on which the gradients depend, and which neither training changes nor
+   * the model's name covers. The master refuses a worker whose digest differs from the run's. A
+   * function that wraps another should forward the call.
+   *
+   * @return at most 64 letters and digits; empty if nothing is compared
+   * @since 0.4.0
+   */
+  default String frozenDigest() {
+    return "";
+  }
+
+  /**
+   * Returns whether the parameters contain a tensor twice. A new job then refuses clipping and
+   * groups of parameters. A function that wraps another should forward the call.
+   *
+   * @since 0.4.0
+   */
+  default boolean repeatsParameters() {
+    return false;
+  }
 }

@@ -2,11 +2,13 @@ package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.node.RunData;
 import io.quorate.replication.training.node.WorkerDriver;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -36,7 +38,9 @@ public final class WorkerBuilder<B> {
 
   private final Environment environment;
   private final TrainingOptions options;
-  private final WorkerDriver.Lanes<B> lanes;
+  private final BatchSource<B> given;
+  private final Function<BatchSource<B>, WorkerDriver.Lane<?>> lanes;
+  private final Supplier<ModelTraits> traits;
   private Optional<Supplier<Optional<NodeId>>> master = Optional.empty();
   private int parameters;
   private int parallelism = 1;
@@ -49,8 +53,9 @@ public final class WorkerBuilder<B> {
     this.environment = Objects.requireNonNull(environment, "environment");
     this.options = Objects.requireNonNull(options, "options");
     Objects.requireNonNull(function, "function");
-    Objects.requireNonNull(batches, "batches");
-    this.lanes = new WorkerDriver.Lanes<>(batches, data -> WorkerDriver.Lane.of(function, data));
+    this.given = Objects.requireNonNull(batches, "batches");
+    this.lanes = data -> WorkerDriver.Lane.of(function, data);
+    this.traits = () -> new ModelTraits(function.frozenDigest(), function.repeatsParameters());
   }
 
   WorkerBuilder(
@@ -61,14 +66,13 @@ public final class WorkerBuilder<B> {
     this.environment = Objects.requireNonNull(environment, "environment");
     this.options = Objects.requireNonNull(options, "options");
     Objects.requireNonNull(gradient, "gradient");
-    Objects.requireNonNull(batches, "batches");
+    this.given = Objects.requireNonNull(batches, "batches");
     if (options.sync() instanceof SyncPolicy.LocalSgd) {
       throw new IllegalArgumentException(
           "a staged gradient does not support local steps: " + options.sync());
     }
-    this.lanes =
-        new WorkerDriver.Lanes<>(
-            batches, data -> WorkerDriver.Lane.staged(options, gradient, data));
+    this.lanes = data -> WorkerDriver.Lane.staged(options, gradient, data);
+    this.traits = () -> ModelTraits.NONE;
   }
 
   /** The number of parameters; the same as for the master. */
@@ -106,16 +110,16 @@ public final class WorkerBuilder<B> {
    * @throws IllegalArgumentException if parameters or parallelism are out of their range
    */
   public TrainingWorker open() {
-    return open(lanes.batches(), 0);
+    return open(given, 0);
   }
 
   RunData<B> data() {
     return new RunData<>(
-        lanes.batches(), (batches, run, leader) -> master(leader).open(batches, run), FITTING);
+        given, (batches, run, leader) -> master(leader).open(batches, run), FITTING);
   }
 
   private TrainingWorker open(BatchSource<B> batches, long run) {
-    WorkerDriver.Lanes<B> numbered = new WorkerDriver.Lanes<>(batches, lanes.factory(), run);
+    WorkerDriver.Lanes<B> numbered = new WorkerDriver.Lanes<>(batches, lanes, run, traits.get());
     Supplier<Optional<NodeId>> whoLeads =
         master.orElseThrow(
             () ->

@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.regex.Pattern;
 
 /**
  * The description of a worker's data as text. It follows the description of the job when the worker
@@ -62,8 +61,14 @@ public final class DataDescription {
     return run == 0 ? data : (data + " " + RUN + run).strip();
   }
 
-  public static String withoutRun(String data) {
-    return data.replaceFirst("(^| )" + Pattern.quote(RUN) + "\\d+$", "");
+  /** Removes the number of the run and the {@link ModelTraits}. */
+  public static String onlyData(String data) {
+    return data.replaceAll("(^| )job\\.(run|frozen|repeats)=\\w+", "").strip();
+  }
+
+  /** The value after {@code name}, which ends with its equals sign. */
+  static Optional<String> setting(String text, String name) {
+    return Optional.ofNullable(settings(text).get(name));
   }
 
   /** The version of the table that {@code data} describes. */
@@ -71,7 +76,8 @@ public final class DataDescription {
     return Optional.ofNullable(pinned(data).get(PINNED + "version"));
   }
 
-  static boolean isOfRun(String data, long run) {
+  /** Returns whether a worker with the description {@code data} belongs to {@code run}. */
+  public static boolean isOfRun(String data, long run) {
     return settings(data).getOrDefault(RUN, "0").equals(Long.toString(run));
   }
 

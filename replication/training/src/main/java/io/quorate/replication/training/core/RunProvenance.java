@@ -26,8 +26,8 @@ public record RunProvenance(Map<String, String> entries) {
     Map<String, String> entries = new TreeMap<>();
     entries.put("job", job);
     entries.put("run", Long.toString(run));
-    if (!DataDescription.withoutRun(data).isEmpty()) {
-      entries.put("data", DataDescription.withoutRun(data));
+    if (!DataDescription.onlyData(data).isEmpty()) {
+      entries.put("data", DataDescription.onlyData(data));
     }
     DataDescription.version(data).ifPresent(version -> entries.put("data.version", version));
     preprocessing.forEach((key, value) -> entries.put(PREPROCESSING + key, value));

@@ -20,6 +20,7 @@ import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingReport;
+import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.PeerMessage;
@@ -342,6 +343,17 @@ public final class MasterDriver {
       }
     } catch (MalformedException | IllegalArgumentException e) {
       request.refuse(e.getMessage());
+      return;
+    }
+    Optional<String> misfit =
+        message instanceof TrainingMessage.Join join
+                && DataDescription.isOfRun(join.description(), runOfWorkers)
+            ? saver.refusal(join.description())
+            : Optional.empty();
+    if (misfit.isPresent()) {
+      String reason = "worker " + request.from() + " " + misfit.get();
+      log.warn("worker rejected job={} reason={}", options.job(), reason);
+      request.respond(new TrainingMessage.Rejected(reason).encode());
       return;
     }
     long id = ++lastRequest;

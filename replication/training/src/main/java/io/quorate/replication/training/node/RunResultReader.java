@@ -92,7 +92,7 @@ final class RunResultReader {
 
   private static RunInputs saved(String data, RunProvenance lineage) {
     return new RunInputs(
-        DataDescription.withoutRun(data),
+        DataDescription.onlyData(data),
         Map.of(),
         0,
         Optional.of(lineage.preprocessing()).filter(values -> !values.isEmpty()));

@@ -10,8 +10,10 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
+import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.core.TrainingState;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -63,6 +65,12 @@ final class StateSaver {
 
   private long resumedStep = -1;
 
+  /** The traits with which the run has trained so far. */
+  private ModelTraits traits = ModelTraits.NONE;
+
+  /** True unless the store has a checkpoint of this job, from any of its runs. */
+  private boolean isNewJob = true;
+
   private boolean closed;
 
   /** A state that could not be saved in {@code attempts} attempts. */
@@ -105,7 +113,7 @@ final class StateSaver {
         .thenCompose(
             newest ->
                 newest.isEmpty()
-                    ? CompletableFuture.completedFuture(fresh.filled())
+                    ? store.list().thenApply(earlier -> begin(fresh, earlier))
                     : StateShardCodec.read(store, newest.get(), metadata, adapt, fresh)
                         .thenCombine(
                             StateShardCodec.dataOf(store, newest.get()),
@@ -115,8 +123,15 @@ final class StateSaver {
                             (state, lineage) -> resume(newest.get(), state, lineage)));
   }
 
+  private TrainingState begin(TrainingState fresh, List<CheckpointInfo> earlier) {
+    isNewJob = earlier.stream().noneMatch(run::isOtherRun);
+    return fresh.filled();
+  }
+
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
+    isNewJob = false;
     keepsData = !run.isOtherRun(checkpoint);
+    traits = keepsData ? ModelTraits.in(itsData) : ModelTraits.NONE;
     data = itsData;
     return state;
   }
@@ -140,18 +155,28 @@ final class StateSaver {
     return journal.data().or(() -> Optional.of(data).filter(any -> keepsData));
   }
 
+  /** The reason why the model of a worker with {@code description} does not fit the run. */
+  Optional<String> refusal(String description) {
+    return ModelTraits.in(description)
+        .refusal(traits, isNewJob, metadata.get(StateShardCodec.OPTIMIZER));
+  }
+
   /** A worker with the data {@code itsData} takes part. */
   void trainsWith(String itsData) {
     if (itsData.isEmpty()) {
       return;
     }
-    String difference = data.isEmpty() ? "" : DataDescription.differences(data, itsData);
+    String difference =
+        data.isEmpty() ? "" : DataDescription.differences(DataDescription.onlyData(data), itsData);
     if (!difference.isEmpty()) {
       announcement.accept(
           new MasterCore.DataReplaced(
               difference.replace(" there", " before").replace(" here", " now")));
     }
-    data = itsData;
+    // A worker of 0.3.0 states no traits, and must not erase those of the run.
+    boolean isStated = !ModelTraits.in(itsData).equals(ModelTraits.NONE);
+    traits = isStated ? ModelTraits.in(itsData) : traits;
+    data = isStated ? itsData : traits.addTo(itsData);
   }
 
   MasterSettings.Saves saves() {

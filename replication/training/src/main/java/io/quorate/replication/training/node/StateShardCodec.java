@@ -39,7 +39,7 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class StateShardCodec {
   private static final String JOB = "job";
-  private static final String OPTIMIZER = "optimizer";
+  static final String OPTIMIZER = "optimizer";
   private static final String CLOCKS = "clocks";
   private static final String DATA = "data";
   private static final String LINEAGE = "lineage";

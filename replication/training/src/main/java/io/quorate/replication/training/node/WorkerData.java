@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.core.DataDescription;
+import io.quorate.replication.training.core.ModelTraits;
 import java.io.IOException;
 import java.util.Objects;
 
@@ -11,14 +12,16 @@ final class WorkerData<B> implements BatchSource<B> {
 
   private final BatchSource<B> given;
   private final long run;
+  private final ModelTraits traits;
   private final String description;
   private volatile BatchSource<B> prepared;
   private volatile BatchSource<B> current;
 
-  WorkerData(BatchSource<B> given, long run) {
+  WorkerData(BatchSource<B> given, long run, ModelTraits traits) {
     this.run = run;
+    this.traits = traits;
     this.given = given;
-    this.description = DataDescription.withRun(describe(given), run);
+    this.description = DataDescription.withRun(traits.addTo(describe(given)), run);
     this.prepared = given;
     this.current = given;
   }
@@ -42,7 +45,7 @@ final class WorkerData<B> implements BatchSource<B> {
     prepared =
         Objects.requireNonNull(
             given.pinnedTo(DataDescription.pinned(jobData)), "pinnedTo returned null");
-    return DataDescription.withRun(describe(prepared), run);
+    return DataDescription.withRun(traits.addTo(describe(prepared)), run);
   }
 
   /** Switches to the prepared data. Call this only once a master has accepted its description. */

@@ -16,6 +16,7 @@ import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.GradientFunction;
 import io.quorate.replication.training.StagedGradient;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.core.ShardComputer;
 import java.util.ArrayList;
 import java.util.List;
@@ -85,11 +86,10 @@ public final class WorkerDriver {
 
   /** The data of a worker, a factory for its lanes, and the number of its run, or 0. */
   public record Lanes<B>(
-      BatchSource<B> batches, Function<BatchSource<B>, Lane<?>> factory, long run) {
-    public Lanes(BatchSource<B> batches, Function<BatchSource<B>, Lane<?>> factory) {
-      this(batches, factory, 0);
-    }
-  }
+      BatchSource<B> batches,
+      Function<BatchSource<B>, Lane<?>> factory,
+      long run,
+      ModelTraits traits) {}
 
   /** Starts the worker. */
   public static <B> WorkerDriver start(
@@ -101,7 +101,7 @@ public final class WorkerDriver {
       int parallelism) {
     ArgumentBounds.requireAtLeast("parameters", parameters, 1);
     ArgumentBounds.requireRange("parallelism", parallelism, 1, 256);
-    WorkerData<B> data = new WorkerData<>(lanes.batches, lanes.run);
+    WorkerData<B> data = new WorkerData<>(lanes.batches, lanes.run, lanes.traits);
     WorkerDriver worker =
         new WorkerDriver(environment, options, parameters, parallelism, data, master);
     for (int number = 0; number < parallelism; number++) {

@@ -1,0 +1,65 @@
+package io.quorate.replication.training.core;
+
+import java.util.Optional;
+
+/**
+ * The facts about a worker's model that its name does not cover. They travel as settings in the
+ * {@link DataDescription}, which workers and checkpoints of 0.3.0 lack, and then match any value.
+ *
+ * @param frozen a digest of the values that training does not change; empty if unknown
+ * @param repeats true if the parameters contain a tensor twice
+ */
+public record ModelTraits(String frozen, boolean repeats) {
+  public static final ModelTraits NONE = new ModelTraits("", false);
+  private static final String FROZEN = "job.frozen=";
+  private static final String REPEATS = "job.repeats=";
+
+  public ModelTraits {
+    if (!frozen.matches("\\w{0,64}")) {
+      throw new IllegalArgumentException(
+          "the frozen digest must be at most 64 letters and digits, was " + frozen);
+    }
+  }
+
+  /** The traits in the description of a worker or a checkpoint. */
+  public static ModelTraits in(String description) {
+    return new ModelTraits(
+        DataDescription.setting(description, FROZEN)
+            .filter(its -> its.matches("\\w{0,64}"))
+            .orElse(""),
+        DataDescription.setting(description, REPEATS).isPresent());
+  }
+
+  /** Appends these traits to the description of some data. */
+  public String addTo(String data) {
+    return (data
+            + (frozen.isEmpty() ? "" : " " + FROZEN + frozen)
+            + (repeats ? " " + REPEATS + 1 : ""))
+        .strip();
+  }
+
+  /**
+   * The reason why a worker with these traits must not join; empty if it may.
+   *
+   * @param run the traits with which the run has trained so far
+   * @param isNewJob true if the job has no checkpoint, so that its layout may still change
+   * @param optimizer the description of the job's optimizer
+   */
+  public Optional<String> refusal(ModelTraits run, boolean isNewJob, String optimizer) {
+    if (!frozen.isEmpty() && !run.frozen.isEmpty() && !frozen.equals(run.frozen)) {
+      return Optional.of(
+          "has other frozen values than the run: "
+              + frozen
+              + ", expected "
+              + run.frozen
+              + "; give it the run's network, or begin a new run");
+    }
+    // The other optimizers give both copies of a tensor the update of a single one.
+    boolean tellsCopiesApart = optimizer.contains("clipped norm=") || optimizer.contains("groups ");
+    return repeats && isNewJob && tellsCopiesApart
+        ? Optional.of(
+            "counts tied weights twice, which falsifies clipping and groups of parameters: call"
+                + " withStrictLayout() on its model")
+        : Optional.empty();
+  }
+}
