@@ -82,9 +82,12 @@ public final class RealTime {
   private static final class SharedTimer implements Timer {
     static final SharedTimer INSTANCE = new SharedTimer();
 
+    private static final long SENTINEL_NANOS = 2_000_000;
+
     private final ScheduledThreadPoolExecutor executor =
         new ScheduledThreadPoolExecutor(1, task -> thread(task, "quorate-resilience-timer"));
     private final Workers workers = new Workers(executor);
+    private final AtomicBoolean hasSentinel = new AtomicBoolean();
 
     private SharedTimer() {
       // A cancelled time-out must not be kept until it would have been due.
@@ -95,6 +98,13 @@ public final class RealTime {
 
     @Override
     public Runnable schedule(long delayNanos, Runnable task) {
+      // A new first task wakes the timer's thread, which costs more than a quick call. Most
+      // time-outs are cancelled at once, so an earlier, empty task keeps them from being first.
+      if (delayNanos > SENTINEL_NANOS
+          && !hasSentinel.get()
+          && hasSentinel.compareAndSet(false, true)) {
+        executor.schedule(() -> hasSentinel.set(false), SENTINEL_NANOS, TimeUnit.NANOSECONDS);
+      }
       Due due = new Due(task, workers);
       Future<?> timer = executor.schedule(due, Math.max(0, delayNanos), TimeUnit.NANOSECONDS);
       return () -> {
