@@ -53,6 +53,13 @@
       </exclusions>
     </dependency>
     <dependency>
+      <!-- For topics whose values are JSON, if the application has this adapter. -->
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-jackson</artifactId>
+      <version>${project.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>
       <version>${micrometer.version}</version>

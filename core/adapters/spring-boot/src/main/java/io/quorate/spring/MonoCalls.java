@@ -44,6 +44,11 @@ final class MonoCalls {
         });
   }
 
+  /** Subscribes to {@code mono}, and returns its outcome. */
+  static CompletableFuture<?> subscribe(Object mono) {
+    return ((Mono<?>) mono).toFuture();
+  }
+
   /** Returns the outcome of a constant {@code Mono}, or else a future that never completes. */
   static CompletableFuture<?> peek(Object mono) {
     if (!(mono instanceof Fuseable.ScalarCallable<?>)) {

@@ -273,6 +273,22 @@ public class QuorateAutoConfiguration {
     return new QuorateGuards(context.getEnvironment());
   }
 
+  /** The topics in the properties. Without any, it starts no node. */
+  @Bean(QuorateTopics.BEAN)
+  QuorateTopics quorateDeclaredTopics(
+      ApplicationContext context, ConfigurableListableBeanFactory beans) {
+    return new QuorateTopics(context.getEnvironment(), beans);
+  }
+
+  @Bean
+  TopicLifecycle quorateTopicLifecycle(
+      QuorateTopics topics,
+      NodeAdminHolder admin,
+      ApplicationContext context,
+      ConfigurableListableBeanFactory beans) {
+    return new TopicLifecycle(topics, admin, beans, context.getEnvironment());
+  }
+
   @Bean
   @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
   static GuardedMethodRegistry quorateGuardedMethods(ListableBeanFactory beans) {
@@ -288,8 +304,11 @@ public class QuorateAutoConfiguration {
   /** Publishes the node's readiness and liveness. */
   @Bean
   QuorateReadiness quorateReadiness(
-      NodeAdminHolder admin, ClusterProperties settings, ApplicationEventPublisher events) {
-    return new QuorateReadiness(admin, settings.readyWithoutQuorum(), events);
+      NodeAdminHolder admin,
+      ClusterProperties settings,
+      TopicLifecycle topics,
+      ApplicationEventPublisher events) {
+    return new QuorateReadiness(admin, settings.readyWithoutQuorum(), topics, events);
   }
 
   private static String hostName() {
@@ -376,8 +395,11 @@ public class QuorateAutoConfiguration {
   static class Boot3 {
     @Bean
     Boot3Health quorateHealthIndicator(
-        NodeAdminHolder admin, List<BreakerRegistry> breakers, QuorateGuards guards) {
-      return new Boot3Health(new QuorateHealth(admin, breakers, guards));
+        NodeAdminHolder admin,
+        List<BreakerRegistry> breakers,
+        QuorateGuards guards,
+        TopicLifecycle topics) {
+      return new Boot3Health(new QuorateHealth(admin, breakers, guards, topics));
     }
   }
 
@@ -389,8 +411,11 @@ public class QuorateAutoConfiguration {
   static class Boot4 {
     @Bean
     Boot4Health quorateHealthIndicator(
-        NodeAdminHolder admin, List<BreakerRegistry> breakers, QuorateGuards guards) {
-      return new Boot4Health(new QuorateHealth(admin, breakers, guards));
+        NodeAdminHolder admin,
+        List<BreakerRegistry> breakers,
+        QuorateGuards guards,
+        TopicLifecycle topics) {
+      return new Boot4Health(new QuorateHealth(admin, breakers, guards, topics));
     }
   }
 }

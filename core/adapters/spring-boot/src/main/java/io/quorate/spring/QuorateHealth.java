@@ -19,7 +19,10 @@ import java.util.stream.Stream;
  * status, since they indicate the failure of another system.
  */
 record QuorateHealth(
-    NodeAdminHolder admin, List<BreakerRegistry> registries, QuorateGuards guards) {
+    NodeAdminHolder admin,
+    List<BreakerRegistry> registries,
+    QuorateGuards guards,
+    TopicLifecycle topics) {
   enum Condition {
     UP,
     OUT_OF_SERVICE,
@@ -31,7 +34,7 @@ record QuorateHealth(
 
   /** Asks all nodes, and blocks for up to two seconds. */
   State state() {
-    Optional<String> problem = objection("/health");
+    Optional<String> problem = objection("/health").or(topics::objection);
     Map<String, Object> details = details();
     problem.ifPresent(text -> details.put("problem", text));
     if (objection("/live").isPresent()) {

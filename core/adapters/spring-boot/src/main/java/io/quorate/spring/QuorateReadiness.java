@@ -4,6 +4,7 @@ import io.quorate.core.admin.Admin;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
@@ -28,6 +29,7 @@ final class QuorateReadiness implements AutoCloseable {
 
   private final NodeAdminHolder admin;
   private final String path;
+  private final BooleanSupplier hasTopics;
   private final ApplicationEventPublisher events;
   private volatile boolean closed;
 
@@ -43,9 +45,15 @@ final class QuorateReadiness implements AutoCloseable {
   /** True if this class has overridden that state. Guarded by this. */
   private boolean refusing;
 
-  QuorateReadiness(NodeAdminHolder admin, boolean withoutQuorum, ApplicationEventPublisher events) {
+  QuorateReadiness(
+      NodeAdminHolder admin,
+      boolean withoutQuorum,
+      TopicLifecycle topics,
+      ApplicationEventPublisher events) {
     this.admin = admin;
     this.path = withoutQuorum ? "/ready?exclude=quorum" : "/ready";
+    // Topics cannot start without a majority.
+    this.hasTopics = () -> withoutQuorum ? !topics.hasFailed() : topics.objection().isEmpty();
     this.events = events;
     admin.whenStarted(this::look);
   }
@@ -85,7 +93,9 @@ final class QuorateReadiness implements AutoCloseable {
     node.page(path)
         .thenCombine(
             node.page("/live"),
-            (readiness, liveness) -> answered(readiness.status() == OK, liveness.status() == OK))
+            (readiness, liveness) ->
+                answered(
+                    readiness.status() == OK && hasTopics.getAsBoolean(), liveness.status() == OK))
         .whenComplete(
             (serves, ended) -> {
               if (ended != null) {

@@ -63,6 +63,9 @@ final class SettingsChecker implements BeanFactoryPostProcessor, EnvironmentAwar
     keys.put(
         "guards",
         ResolvableType.forClassWithGenerics(Map.class, String.class, GuardProperties.class));
+    keys.put(
+        "topics",
+        ResolvableType.forClassWithGenerics(Map.class, String.class, TopicProperties.class));
     keys.put("guard-defaults", ResolvableType.forClass(GuardProperties.class));
     return keys;
   }
@@ -110,7 +113,12 @@ final class SettingsChecker implements BeanFactoryPostProcessor, EnvironmentAwar
   }
 
   private static IllegalArgumentException unknown(ConfigurationPropertyName name, String nearest) {
-    return new IllegalArgumentException(name + " is not a setting; the nearest one is " + nearest);
+    String dots =
+        name.toString().startsWith(TopicDeclaration.PREFIX + ".")
+            ? ". Write a topic's name with dots in brackets, such as \"[orders.paid]\""
+            : "";
+    return new IllegalArgumentException(
+        name + " is not a setting; the nearest one is " + nearest + dots);
   }
 
   /** Returns the number of edits that turn {@code one} into {@code other}. */

@@ -9,6 +9,7 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.pubsub.TypedTopic;
 import io.quorate.replication.quorum.QuorumStore;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -17,6 +18,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -80,6 +84,41 @@ class ReadmeTest {
     String bestsellers(String user, HttpClientErrorException invalid) {
       throw invalid;
     }
+  }
+
+  @Configuration
+  static class Orders {
+    record Order(String customer, long cents) {}
+
+    @Bean
+    TypedTopic<Order> orders(QuorateTopics topics) {
+      return topics.get("orders", Order.class); // orders.publish(order.customer(), order)
+    }
+
+    final BlockingQueue<String> mails = new LinkedBlockingQueue<>();
+
+    @TopicListener(topic = "orders", group = "mail", concurrency = "4")
+    void confirm(Order order) {
+      mails.add("Thank you, " + order.customer());
+    }
+  }
+
+  @Test
+  @SuppressWarnings("unchecked") // The only such bean.
+  void the_listener_receives_a_published_order(@TempDir Path directory) throws IOException {
+    PropertySource<?> settings = source(3);
+    GuardedTest.application()
+        .withPropertyValues("quorate.directory=" + directory)
+        .withInitializer(context -> context.getEnvironment().getPropertySources().addLast(settings))
+        .withUserConfiguration(Orders.class)
+        .run(
+            context -> {
+              TopicListenerTest.started(context);
+              context.getBean(TypedTopic.class).publish("ada", new Orders.Order("ada", 950)).join();
+
+              assertThat(context.getBean(Orders.class).mails.poll(1, TimeUnit.MINUTES))
+                  .isEqualTo("Thank you, ada");
+            });
   }
 
   @Test
@@ -166,9 +205,9 @@ class ReadmeTest {
     NodeId single =
         new Binder(List.of()).bindOrCreate("quorate", QuorateProperties.class).self(() -> "shop-0");
 
-    assertThat(yaml(3).bind("quorate", ClusterProperties.class).get().initialMembers())
+    assertThat(yaml(4).bind("quorate", ClusterProperties.class).get().initialMembers())
         .containsExactly(single.value());
-    assertThat(yaml(3).bind("quorate", QuorateProperties.class).get().addresses())
+    assertThat(yaml(4).bind("quorate", QuorateProperties.class).get().addresses())
         .hasSize(3)
         .containsKey(single);
   }
@@ -184,7 +223,7 @@ class ReadmeTest {
                 Files.readString(Path.of("../../../examples/manual/integrations/spring-boot.md")))
             .results()
             .toList();
-    assertThat(blocks).as("each block needs a test").hasSize(4);
+    assertThat(blocks).as("each block needs a test").hasSize(5);
     byte[] text = blocks.get(index).group(1).getBytes(StandardCharsets.UTF_8);
     return new YamlPropertySourceLoader().load("block" + index, new ByteArrayResource(text)).get(0);
   }

@@ -1,0 +1,142 @@
+package io.quorate.spring;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.quorate.core.pubsub.Redelivery;
+import io.quorate.core.pubsub.Retention;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.pubsub.TopicPattern;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.springframework.boot.context.properties.bind.AbstractBindHandler;
+import org.springframework.boot.context.properties.bind.BindContext;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.core.convert.ConverterNotFoundException;
+import org.springframework.core.env.Environment;
+import org.springframework.util.StringUtils;
+
+/**
+ * One valid topic of {@code quorate.topics}.
+ *
+ * @param codec the name of the bean that encodes its values
+ */
+record TopicDeclaration(String name, TopicOptions options, Optional<String> codec) {
+  static final String PREFIX = "quorate.topics";
+
+  private static final TopicProperties DEFAULTS =
+      new TopicProperties(null, null, null, null, null, null, null, null, null, null, null);
+
+  /** Returns the topics by name, or throws an exception that names the wrong key. */
+  static SortedMap<String, TopicDeclaration> bind(Environment settings) {
+    Map<String, TopicProperties> given =
+        Binder.get(settings)
+            .bind(
+                PREFIX,
+                Bindable.mapOf(String.class, TopicProperties.class),
+                new PlainValueHandler(settings))
+            .orElse(Map.of());
+    SortedMap<String, TopicDeclaration> topics = new TreeMap<>();
+    SettingsChecker.withoutAliases(given).forEach((name, its) -> topics.put(name, of(name, its)));
+    return topics;
+  }
+
+  private static TopicDeclaration of(String name, TopicProperties given) {
+    try {
+      return new TopicDeclaration(
+          TopicPattern.requireTopic(name), optionsOf(given), text(given.codec()));
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(keyOf(name) + ": " + e.getMessage(), e);
+    }
+  }
+
+  private static TopicOptions optionsOf(TopicProperties given) {
+    TopicOptions usual = TopicOptions.of(requireNonNullElse(given.kind(), TopicKind.DURABLE));
+    Retention retention =
+        new Retention(
+            requireNonNullElse(given.maxMessages(), usual.retention().maxMessages()),
+            given.maxSize() == null ? usual.retention().maxBytes() : given.maxSize().toBytes(),
+            requireNonNullElse(given.maxAge(), usual.retention().maxAge()),
+            Boolean.TRUE.equals(given.compacted()));
+    Redelivery redelivery =
+        usual
+            .redelivery()
+            .withMaxDeliveries(
+                requireNonNullElse(given.maxDeliveries(), usual.redelivery().maxDeliveries()));
+    long messageBytes =
+        given.maxMessageSize() == null
+            ? Math.min(usual.maxMessageBytes(), retention.maxBytes())
+            : given.maxMessageSize().toBytes();
+    if (messageBytes < 1 || messageBytes > Math.min(1 << 30, retention.maxBytes())) {
+      throw new IllegalArgumentException(
+          "max-message-size must be at least 1B, and at most max-size and 1GB, was "
+              + given.maxMessageSize());
+    }
+    return new TopicOptions(
+        usual.kind(),
+        requireNonNullElse(given.partitions(), usual.partitions()),
+        retention,
+        requireNonNullElse(given.overflow(), usual.overflow()),
+        text(given.deadLetterTopic()).map(redelivery::withDeadLetterTopic).orElse(redelivery),
+        (int) messageBytes,
+        usual.dedupWindow(),
+        usual.maxProducers());
+  }
+
+  private static Optional<String> text(String value) {
+    return Optional.ofNullable(value).filter(StringUtils::hasText);
+  }
+
+  /** Returns the key of a topic's settings. Spring needs brackets around a name with dots. */
+  static String keyOf(String topic) {
+    return PREFIX + (topic.matches("[\\w-]+") ? "." + topic : "[" + topic + "]");
+  }
+
+  /** Describes the options of an {@code existing} topic that differ, and can never change. */
+  Optional<String> conflictWith(TopicOptions existing) {
+    return fixedPart(existing).equals(fixedPart(options))
+        ? Optional.empty()
+        : Optional.of(
+            "%s has %s, but the topic exists with %s; state those values, or use a new topic"
+                .formatted(keyOf(name), fixedPart(options), fixedPart(existing)));
+  }
+
+  private static String fixedPart(TopicOptions options) {
+    return "{kind: %s, partitions: %d, compacted: %b}"
+        .formatted(options.kind(), options.partitions(), options.retention().compacted());
+  }
+
+  /** Handles a name that has a plain value instead of settings. YAML's {@code orders:} is empty. */
+  private static final class PlainValueHandler extends AbstractBindHandler {
+    private final Environment settings;
+
+    PlainValueHandler(Environment settings) {
+      super(SettingsChecker.unitsRequired(settings));
+      this.settings = settings;
+    }
+
+    @Override
+    public Object onFailure(
+        ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error)
+        throws Exception {
+      if (!(error instanceof ConverterNotFoundException)
+          || target.getType().toClass() != TopicProperties.class) {
+        throw error;
+      }
+      String value = Binder.get(settings).bind(name, Bindable.of(String.class)).orElse("");
+      if (value.startsWith("tcp://")) {
+        // Kubernetes sets QUORATE_TOPICS_PORT for a service of that name.
+        return null;
+      }
+      if (!value.isBlank()) {
+        throw new IllegalArgumentException(
+            "%s must have settings, such as %s.kind: durable, was %s".formatted(name, name, value));
+      }
+      return DEFAULTS;
+    }
+  }
+}

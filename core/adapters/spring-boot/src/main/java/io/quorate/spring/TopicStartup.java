@@ -1,0 +1,169 @@
+package io.quorate.spring;
+
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Subscription;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates the declared topics, and subscribes the listeners once the node is ready. Each step is
+ * repeated until it succeeds, since the other members may start much later. Used for one start.
+ * Thread-safe.
+ */
+final class TopicStartup {
+  private static final Logger log = LoggerFactory.getLogger(TopicStartup.class);
+  private static final int OK = 200;
+  private static final int FAILURES_BEFORE_WARNING = 100;
+  private static final Executor SOON =
+      CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS, Runnable::run);
+
+  private final MessageBus bus;
+  private final NodeAdminHolder admin;
+
+  /** The latest attempt of each listener. Guarded by this, as is {@link #stopped}. */
+  private final List<CompletableFuture<Subscription>> subscriptions = new ArrayList<>();
+
+  private boolean stopped;
+  private volatile String obstacle = "the topics are not reachable yet";
+
+  TopicStartup(MessageBus bus, NodeAdminHolder admin) {
+    this.bus = bus;
+    this.admin = admin;
+  }
+
+  /** Completes once all listeners are subscribed. Fails if no repetition can help. */
+  CompletableFuture<?> begin(List<TopicDeclaration> topics, List<ListenerMethod> listeners) {
+    CompletableFuture<?> steps = bus.ready();
+    List<TopicDeclaration> ordered = new ArrayList<>(topics);
+    // A topic would create its dead-letter topic with other options than the declared ones.
+    ordered.sort(Comparator.comparingInt(topic -> deadLetterHops(topic, topics)));
+    for (TopicDeclaration topic : ordered) {
+      steps = steps.thenCompose(done -> repeat(() -> create(topic)));
+    }
+    if (!listeners.isEmpty()) {
+      steps = steps.thenCompose(done -> repeat(this::requireReadyNode));
+    }
+    for (ListenerMethod listener : listeners) {
+      steps = steps.thenCompose(done -> repeat(() -> subscribe(listener)));
+    }
+    return steps;
+  }
+
+  /** The reason why the latest step has not succeeded. */
+  String obstacle() {
+    return obstacle;
+  }
+
+  private static int deadLetterHops(TopicDeclaration first, List<TopicDeclaration> topics) {
+    int hops = 0;
+    for (Optional<TopicDeclaration> topic = Optional.of(first);
+        topic.isPresent() && hops <= topics.size();
+        hops++) {
+      String next = topic.get().options().redelivery().deadLetterTopic().orElse("");
+      topic = topics.stream().filter(each -> each.name().equals(next)).findFirst();
+    }
+    return hops;
+  }
+
+  private CompletableFuture<Void> create(TopicDeclaration topic) {
+    return bus.create(topic.name(), topic.options())
+        .exceptionallyCompose(
+            failure ->
+                bus.topics(topic.name())
+                    .handle(
+                        (found, unknown) ->
+                            unknown == null && !found.isEmpty()
+                                ? topic.conflictWith(found.get(0).options())
+                                : Optional.<String>empty())
+                    .thenCompose(
+                        conflict ->
+                            CompletableFuture.failedFuture(
+                                conflict.isPresent()
+                                    ? new IllegalStateException(conflict.get())
+                                    : failure)));
+  }
+
+  /** A listener that began earlier would spend its deliveries on stores that do not serve yet. */
+  private CompletableFuture<?> requireReadyNode() {
+    if (admin.get().isEmpty()) {
+      return CompletableFuture.allOf();
+    }
+    return admin
+        .get()
+        .get()
+        .page("/ready")
+        .thenAccept(
+            page -> {
+              if (page.status() != OK) {
+                throw new RefusedException(page.body().strip());
+              }
+            });
+  }
+
+  /** Called under the lock. A failed attempt has left no subscription. */
+  private CompletableFuture<?> subscribe(ListenerMethod listener) {
+    subscriptions.removeIf(CompletableFuture::isCompletedExceptionally);
+    CompletableFuture<Subscription> subscription = listener.subscribe();
+    subscriptions.add(subscription);
+    return subscription;
+  }
+
+  private CompletableFuture<Void> repeat(Supplier<CompletableFuture<?>> step) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    attempt(step, 1, done);
+    return done;
+  }
+
+  private void attempt(
+      Supplier<CompletableFuture<?>> step, long number, CompletableFuture<Void> done) {
+    beginUnlessStopped(step)
+        .whenComplete(
+            (result, thrown) -> {
+              Throwable failure = thrown == null ? null : FailureInspector.cause(thrown);
+              if (failure == null) {
+                done.complete(null);
+              } else if (failure instanceof OperationException) {
+                obstacle = failure.getMessage();
+                if (number == FAILURES_BEFORE_WARNING) {
+                  log.warn("quorate.topics have not started yet reason=\"{}\"", obstacle);
+                }
+                SOON.execute(() -> attempt(step, number + 1, done));
+              } else {
+                done.completeExceptionally(failure);
+              }
+            });
+  }
+
+  private synchronized CompletableFuture<?> beginUnlessStopped(
+      Supplier<CompletableFuture<?>> step) {
+    return stopped
+        ? new CompletableFuture<>()
+        : CompletableFuture.allOf().thenCompose(now -> step.get());
+  }
+
+  /** Begins no further step or delivery, and waits for up to {@code timeout} for running ones. */
+  CompletableFuture<Void> drain(Duration timeout) {
+    List<CompletableFuture<Subscription>> begun;
+    synchronized (this) {
+      stopped = true;
+      subscriptions.removeIf(CompletableFuture::isCompletedExceptionally);
+      begun = List.copyOf(subscriptions);
+    }
+    return CompletableFuture.allOf(
+        begun.stream()
+            .map(subscription -> subscription.thenCompose(open -> open.drain(timeout)))
+            .toArray(CompletableFuture<?>[]::new));
+  }
+}
