@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ThreadLocalRandom;
@@ -20,18 +21,21 @@ import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /**
- * Restarts three processes of the starter's sample under load, and then lets its back end fail:
- * {@code FOLDER JAR AT_ONCE [SETTING...]}. AT_ONCE is the number of processes that stop together.
- * The customers repeat no request, and every request must succeed.
+ * Restarts three processes of the starter's sample under load, cuts off their database, audits the
+ * books, and then lets their back end fail: {@code FOLDER JAR AT_ONCE [SETTING...]}. AT_ONCE is the
+ * number of processes that stop together. The customers repeat no failed request, and every request
+ * must succeed.
  */
 public final class ShopRestarts {
   private static final int CUSTOMERS = 4;
   private static final int CALLS_OF_A_FAILING_BACK_END = 200;
+  private static final Duration OUTAGE = Duration.ofSeconds(15);
   private static final String FALLBACK = "tea,coffee";
 
   private final HttpClient http =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
   private final SpringProcesses processes;
+  private final ShopDatabase database;
 
   /** The nodes that get requests. As in a load balancer, a node leaves before it stops. */
   private final List<String> inService = new CopyOnWriteArrayList<>();
@@ -40,16 +44,23 @@ public final class ShopRestarts {
   private final ReadWriteLock routing = new ReentrantReadWriteLock();
 
   private final Map<String, String> written = new ConcurrentHashMap<>();
+
+  /** The last accepted order of each customer. Order {@code n} costs {@code n} cents. */
+  private final Map<String, Long> lastOrders = new ConcurrentHashMap<>();
+
   private final AtomicInteger requests = new AtomicInteger();
   private final AtomicInteger backEndCalls = new AtomicInteger();
   private volatile boolean backEndFails;
   private volatile boolean loaded = true;
 
-  private ShopRestarts(Path folder, String jar, List<String> settings) throws IOException {
+  private ShopRestarts(Path folder, String jar, List<String> settings) throws Exception {
+    database = new ShopDatabase(jar);
     List<String> arguments = new ArrayList<>(List.of("-jar", jar));
     arguments.add("--quorate.balancers.ranker.urls=" + startBackEnd() + "," + startBackEnd());
     // A busy machine must not turn an answer into a time-out.
     arguments.add("--quorate.guards.ranker-replicas.timeout=30s");
+    arguments.add("--spring.datasource.url=" + database.url());
+    arguments.add("--spring.sql.init.mode=never");
     arguments.addAll(settings);
     processes = new SpringProcesses(folder, arguments);
   }
@@ -59,6 +70,7 @@ public final class ShopRestarts {
         new ShopRestarts(Path.of(args[0]), args[1], List.of(args).subList(3, args.length));
     check.start(SpringProcesses.NODES);
     check.restartUnderLoad(Integer.parseInt(args[2]));
+    check.audit();
     check.failBackEnd();
     System.exit(0);
   }
@@ -110,6 +122,13 @@ public final class ShopRestarts {
       start(nodes);
     }
     awaitMoreRequests();
+    database.failWithinAnOrder();
+    SpringProcesses.await("the outage", database::isDown);
+    Thread.sleep(OUTAGE.toMillis());
+    database.recover();
+    // The orders of all other customers wait for a retry. Any success ends those delays.
+    order("newcomer", 1);
+    awaitMoreRequests();
     loaded = false;
     for (Thread customer : customers) {
       customer.join();
@@ -117,8 +136,26 @@ public final class ShopRestarts {
     int underLoad = requests.get();
     written.forEach((path, value) -> expect(value, "GET", path, ""));
     System.out.printf(
-        "%d requests succeeded during a rolling restart, and all %d values are kept; ",
+        "%d requests succeeded during a rolling restart and a database outage, and all %d values"
+            + " are kept; ",
         underLoad, written.size());
+  }
+
+  /** A customer's orders are handled in order, so none is pending once the last one is booked. */
+  private void audit() throws Exception {
+    SpringProcesses.await("the last orders", () -> database.lastOrders().equals(lastOrders));
+    Map<String, Long> expected = new TreeMap<>();
+    lastOrders.forEach(
+        (customer, last) -> {
+          long cents = last * (last + 1) / 2;
+          expected.put("customer:" + customer, -cents);
+          expected.merge("revenue", cents, Long::sum);
+        });
+    Map<String, Long> found = database.balances();
+    SpringProcesses.require(
+        found.equals(expected), "the books do not balance: " + found + " instead of " + expected);
+    System.out.printf(
+        "the books of %d orders balance; ", lastOrders.values().stream().mapToLong(n -> n).sum());
   }
 
   private void awaitMoreRequests() throws Exception {
@@ -137,7 +174,17 @@ public final class ShopRestarts {
       expect(Integer.toString(2 * visit), "POST", own + "/checkout", "");
       expect("", "GET", own + "/cart", "");
       expect("ranked", "GET", own + "/recommendations", "");
+      // Every tenth order is placed twice, as after a lost answer.
+      for (int left = visit % 10 == 0 ? 2 : 1; left > 0; left--) {
+        order(customer, visit);
+      }
     }
+  }
+
+  private void order(String customer, long number) {
+    String path = "/customers/" + customer + "/orders/" + number + "?cents=" + number;
+    expect("accepted", "PUT", path, "");
+    lastOrders.put(customer, number);
   }
 
   private void write(String path, String value) {

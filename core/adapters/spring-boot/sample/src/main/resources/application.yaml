@@ -1,4 +1,5 @@
 quorate:
+  topics.orders.partitions: 6
   balancers.ranker.urls: http://127.0.0.1:9001, http://127.0.0.1:9002
   guards:
     ranker-replicas: # in the RestClient, where a retry goes to another replica
@@ -9,6 +10,13 @@ quorate:
       breaker.failure-percent: 25
       breaker.open-for: 2s
       bulkhead: 50
+
+spring:
+  datasource: # several processes need one database server
+    url: jdbc:h2:./shop-books;WRITE_DELAY=0
+    username: sa
+    hikari.connection-timeout: 2000
+  sql.init.mode: always
 
 management:
   endpoint.health:

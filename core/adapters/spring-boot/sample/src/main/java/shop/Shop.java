@@ -12,7 +12,9 @@ import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
 import org.springframework.web.client.RestClient;
 
-/** A shop with prices, carts, a checkout, and recommendations from another service. */
+/**
+ * A shop with prices, carts, a checkout, booked orders, and recommendations from another service.
+ */
 @SpringBootApplication
 public class Shop {
   public static void main(String[] args) {
