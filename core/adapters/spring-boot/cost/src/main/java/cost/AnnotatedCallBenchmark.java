@@ -4,6 +4,7 @@ import io.github.resilience4j.bulkhead.annotation.Bulkhead;
 import io.github.resilience4j.circuitbreaker.CircuitBreakerRegistry;
 import io.github.resilience4j.circuitbreaker.annotation.CircuitBreaker;
 import io.github.resilience4j.retry.annotation.Retry;
+import io.github.resilience4j.timelimiter.annotation.TimeLimiter;
 import io.quorate.spring.Guarded;
 import io.quorate.spring.QuorateGuards;
 import java.util.concurrent.CompletableFuture;
@@ -29,7 +30,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.NANOSECONDS)
 @Fork(2)
-@Warmup(iterations = 4, time = 1)
+@Warmup(iterations = 7, time = 1)
 @Measurement(iterations = 4, time = 1)
 public class AnnotatedCallBenchmark {
   /** The methods of both libraries. Those named "all" have a retry, a breaker and a bulkhead. */
@@ -39,6 +40,9 @@ public class AnnotatedCallBenchmark {
     int all();
 
     CompletableFuture<Integer> allAsync();
+
+    /** Also has a time limit, which resilience4j offers only for futures. */
+    CompletableFuture<Integer> timedAsync();
   }
 
   @EnableAutoConfiguration
@@ -59,6 +63,17 @@ public class AnnotatedCallBenchmark {
     @Guarded("all")
     public CompletableFuture<Integer> allAsync() {
       return CompletableFuture.completedFuture(42);
+    }
+
+    @Override
+    @Guarded("timed")
+    public CompletableFuture<Integer> timedAsync() {
+      return CompletableFuture.completedFuture(42);
+    }
+
+    @Guarded("timed")
+    public int timed() {
+      return 42;
     }
   }
 
@@ -85,6 +100,15 @@ public class AnnotatedCallBenchmark {
     public CompletableFuture<Integer> allAsync() {
       return CompletableFuture.completedFuture(42);
     }
+
+    @Override
+    @Retry(name = "timed")
+    @CircuitBreaker(name = "timed")
+    @TimeLimiter(name = "timed")
+    @Bulkhead(name = "timed")
+    public CompletableFuture<Integer> timedAsync() {
+      return CompletableFuture.completedFuture(42);
+    }
   }
 
   @Param({"quorate", "resilience4j"})
@@ -105,7 +129,12 @@ public class AnnotatedCallBenchmark {
                 "quorate.guards.all.breaker.enabled=true",
                 "quorate.guards.all.retry.attempts=3",
                 "quorate.guards.all.retry.idempotent=true",
-                "quorate.guards.all.bulkhead=25")
+                "quorate.guards.all.bulkhead=25",
+                "quorate.guards.timed.timeout=1s",
+                "quorate.guards.timed.breaker.enabled=true",
+                "quorate.guards.timed.retry.attempts=3",
+                "quorate.guards.timed.retry.idempotent=true",
+                "quorate.guards.timed.bulkhead=25")
             .run();
     calls = context.getBean(Calls.class);
   }
@@ -117,7 +146,7 @@ public class AnnotatedCallBenchmark {
   /** Fails if the calls have bypassed the library. */
   @TearDown
   public void stop() {
-    long counted = counted("breaker") + counted("all");
+    long counted = counted("breaker") + counted("all") + counted("timed");
     context.close();
     if (counted == 0) {
       throw new IllegalStateException(library + " has counted no call");
@@ -147,5 +176,16 @@ public class AnnotatedCallBenchmark {
   @Benchmark
   public int allAsync() {
     return calls.allAsync().join();
+  }
+
+  @Benchmark
+  public int timedAsync() {
+    return calls.timedAsync().join();
+  }
+
+  /** A caller that blocks. With resilience4j, it must use a future to get a time limit. */
+  @Benchmark
+  public int timed() {
+    return calls instanceof Quorate own ? own.timed() : calls.timedAsync().join();
   }
 }
