@@ -271,8 +271,8 @@ public final class GroupClient<C, R> {
       Duration timeout = Duration.ofNanos(Math.min(leftNanos, maxWaitNanos));
       long sentNanos = scope.nowNanos();
       CompletableFuture<byte[]> attempt =
-          isSmall
-              ? router.attemptRead(host, payload, timeout, this::answered)
+          mode instanceof Read.Linearizable
+              ? router.attemptRead(host, payload, answerBytes(), timeout, this::answered)
               : router.attempt(host, payload, timeout, this::answered);
       attempt.whenComplete(
           (answer, error) -> {

@@ -451,9 +451,9 @@ public final class MemberRouter {
 
   /** As {@link #attempt}, for a read with a small answer, which may share its messages. */
   CompletableFuture<byte[]> attemptRead(
-      NodeId member, byte[] payload, Duration maxWait, Consumer<byte[]> late) {
+      NodeId member, byte[] payload, int answerBytes, Duration maxWait, Consumer<byte[]> late) {
     return nowNanos() - slowUntilNanos >= 0
-        ? observe(member, reads.request(member, payload, maxWait))
+        ? observe(member, reads.request(member, payload, answerBytes, maxWait))
         : attempt(member, payload, maxWait, late);
   }
 

@@ -9,7 +9,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -20,10 +22,16 @@ final class ReadBundler {
   /** The time without bundles after a refusal, for example by a member of an earlier release. */
   private static final long PAUSE_NANOS = 10_000_000_000L;
 
+  /** Answers arrive together, so a larger bundle would delay its first read on a slow link. */
+  private static final int MAX_EXPECTED_BYTES = 32 << 10;
+
+  /** Answers of which fewer fit into a bundle gain too little for their further copy. */
+  private static final int MIN_ROOM = 8;
+
   private final Scope scope;
   private final PeerChannel single;
   private final PeerChannel bundles;
-  private final List<Waiting> gathered = new ArrayList<>();
+  private final Map<NodeId, List<Waiting>> gathered = new TreeMap<>();
   private long resumeNanos;
 
   private record Waiting(
@@ -40,29 +48,42 @@ final class ReadBundler {
     this.resumeNanos = scope.nowNanos();
   }
 
-  /** As {@link PeerChannel#requestAdmitted}, for a request that may be repeated. */
-  CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
+  /**
+   * As {@link PeerChannel#requestAdmitted}, for a request that may be repeated.
+   *
+   * @param answerBytes the expected size of the answer; 0 if it is small
+   */
+  CompletableFuture<byte[]> request(
+      NodeId member, byte[] payload, int answerBytes, Duration timeout) {
     long nowNanos = scope.nowNanos();
-    if (payload.length > RequestBundleService.MAX_REQUEST_BYTES || nowNanos - resumeNanos < 0) {
+    int room =
+        Math.min(RequestBundleService.MAX_REQUESTS, MAX_EXPECTED_BYTES / Math.max(1, answerBytes));
+    if (payload.length > RequestBundleService.MAX_REQUEST_BYTES
+        || room < MIN_ROOM
+        || nowNanos - resumeNanos < 0) {
       return single.requestAdmitted(member, payload, timeout);
     }
-    if (gathered.size() == RequestBundleService.MAX_REQUESTS
-        || !gathered.isEmpty() && !gathered.get(0).member.equals(member)) {
-      flush();
+    if (gathered.isEmpty()) {
+      scope.finish(this::flush);
     }
     Waiting read =
         new Waiting(
             member, payload, timeout, nowNanos + timeout.toNanos(), new CompletableFuture<>());
-    gathered.add(read);
-    if (gathered.size() == 1) {
-      scope.finish(this::flush);
+    List<Waiting> bundle = gathered.computeIfAbsent(member, first -> new ArrayList<>());
+    bundle.add(read);
+    if (bundle.size() >= room) {
+      send(gathered.remove(member));
     }
     return read.answer;
   }
 
   private void flush() {
-    List<Waiting> reads = List.copyOf(gathered);
+    List<List<Waiting>> all = List.copyOf(gathered.values());
     gathered.clear();
+    all.forEach(this::send);
+  }
+
+  private void send(List<Waiting> reads) {
     if (reads.size() < 2) {
       reads.forEach(
           read ->

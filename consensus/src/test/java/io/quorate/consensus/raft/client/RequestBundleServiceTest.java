@@ -102,7 +102,8 @@ class RequestBundleServiceTest {
         () ->
             Arrays.stream(kibibytes)
                 .forEach(
-                    size -> answers.add(reads.request(MEMBER, new byte[] {(byte) size}, LIMIT))));
+                    size ->
+                        answers.add(reads.request(MEMBER, new byte[] {(byte) size}, 0, LIMIT))));
     sim.run(Duration.ofSeconds(1));
     return answers.stream().map(answer -> sim.await(answer, LIMIT).length >> 10).toList();
   }
