@@ -20,17 +20,16 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.argument.DurationClamp;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /**
  * A limited number of permits shared by all processes that use a store, for example one for each
@@ -149,7 +148,7 @@ public final class SharedSemaphore {
             taken ->
                 taken.found().size() + turn.size() > permits
                     ? notTaken(taken.index())
-                    : take(some(free(taken.found()), turn))
+                    : take(choose(taken.found(), turn))
                         .thenCompose(
                             outcome ->
                                 outcome.taken().isEmpty() && retries > 0
@@ -157,26 +156,17 @@ public final class SharedSemaphore {
                                     : CompletableFuture.completedFuture(outcome)));
   }
 
-  private List<byte[]> free(List<KeyedRecord> taken) {
-    Set<Long> numbers = new HashSet<>();
-    taken.forEach(found -> numbers.add(store.decode(found.key())));
-    List<byte[]> free = new ArrayList<>();
-    for (long number = 0; number < permits; number++) {
-      if (!numbers.contains(number)) {
-        free.add(store.encode(number));
-      }
-    }
-    return free;
-  }
-
   /** Chooses free permits at random, since other callers may be choosing at the same time. */
-  private static List<byte[]> some(List<byte[]> free, TurnRequest turn) {
-    List<byte[]> some = new ArrayList<>();
-    int first = (int) Long.remainderUnsigned(turn.id() * turn.size(), free.size());
-    for (int i = 0; i < turn.size(); i++) {
-      some.add(free.get((first + i) % free.size()));
-    }
-    return some;
+  private List<byte[]> choose(List<KeyedRecord> taken, TurnRequest turn) {
+    BitSet free = new BitSet(permits);
+    free.set(0, permits);
+    taken.forEach(found -> free.clear(Math.toIntExact(store.decode(found.key()))));
+    long first = Long.remainderUnsigned(turn.id() * turn.size(), free.cardinality());
+    return IntStream.concat(free.stream(), free.stream())
+        .skip(first)
+        .limit(turn.size())
+        .mapToObj(number -> store.encode((long) number))
+        .toList();
   }
 
   private CompletableFuture<LockAcquisition.Attempt<Kept>> take(List<byte[]> keys) {
