@@ -37,7 +37,7 @@ public final class RangeCopy {
   /** 200 Mbit/s. On a slower link, the delay of a piece is a real queue. */
   private static final long MAX_FAST_NANOS_PER_BYTE = 40;
 
-  /** The longest round trip for which arrays may exceed the window. */
+  /** The longest round trip for which a copy may exceed the window. */
   private static final long QUICK_NANOS = 8_000_000;
 
   /** The time for which a quick answer shows the link's speed. */
@@ -122,7 +122,7 @@ public final class RangeCopy {
   /** The round trip of the last answered piece. */
   private long roundTripNanos;
 
-  /** The most bytes of arrays that the link has lately carried in {@link #QUICK_NANOS}. */
+  /** The most bytes that the link has lately carried in {@link #QUICK_NANOS}. */
   private long quickBytes;
 
   private long quickSinceNanos;
@@ -139,7 +139,7 @@ public final class RangeCopy {
   }
 
   /**
-   * Prepares copies in the background, with small pieces.
+   * Prepares copies in the background, with small pieces unless the link is fast and short.
    *
    * @param crowded tells whether the send queue to {@code peer} is half full; always false for
    *     downloads, whose pieces wait in the peer's queue
@@ -210,7 +210,7 @@ public final class RangeCopy {
 
   /**
    * On a fast link, copying a piece takes longer than the distance, and the window mistakes that
-   * for a queue. Arrays may therefore exceed the window, but never the node's budget.
+   * for a queue. A copy may therefore exceed the window, but never the node's budget.
    */
   private boolean hasRoom() {
     return window.flyingBytes() < quickBytes() ? lane.admits() : window.hasRoom();
@@ -225,7 +225,7 @@ public final class RangeCopy {
     long bytes = answered.flyingBytes() * QUICK_NANOS / Math.max(QUICK_NANOS / 2, roundTripNanos);
     bytes = Math.min(2L * MAX_PIECE_BYTES, Long.highestOneBit(bytes));
     boolean isFast = roundTripNanos <= answered.flyingBytes() * MAX_FAST_NANOS_PER_BYTE;
-    if (ofArrays && isFast && roundTripNanos <= QUICK_NANOS && bytes >= quickBytes()) {
+    if (isFast && roundTripNanos <= QUICK_NANOS && bytes >= quickBytes()) {
       quickBytes = bytes;
       quickSinceNanos = scope.nowNanos();
     }
@@ -246,7 +246,7 @@ public final class RangeCopy {
   }
 
   private int suggestedBytes() {
-    if (!ofArrays) {
+    if (!ofArrays && quickBytes() == 0) {
       return window.pieceBytes();
     }
     long roomBytes = Math.max(quickBytes(), window.limitBytes() - CongestionWindow.MIN_BYTES);
