@@ -174,6 +174,10 @@ record CsvDialect(
                     && !AMBIGUOUS.matcher(bare(cell)).matches());
   }
 
+  boolean hasDecimalPoints() {
+    return decimalMarks.equals(".");
+  }
+
   static boolean isMissing(String text) {
     return MISSING.contains(text.toLowerCase(Locale.ROOT));
   }
@@ -230,10 +234,15 @@ record CsvDialect(
           first ? lines : new LineReader<>(bytes, start, separator, text -> text);
       // A format with a fixed separator takes its rows literally, as it did in earlier releases.
       boolean detects = table.separators().length() > 1;
-      Predicate<String> isSum = text -> detects && SUM.matcher(text).lookingAt();
+      Predicate<String> isSum = text -> detects && looksLikeSum(text);
       return rows.continueWith(
           dialect.repeats || !detects ? header : "", isSum, table.parser(dialect, header));
     }
+  }
+
+  private static boolean looksLikeSum(String row) {
+    boolean isNumber = !row.isEmpty() && (row.charAt(0) == '-' || Character.isDigit(row.charAt(0)));
+    return !isNumber && SUM.matcher(row).lookingAt();
   }
 
   /** Doubles the sample until it has two whole rows, and one of them ends in its second half. */

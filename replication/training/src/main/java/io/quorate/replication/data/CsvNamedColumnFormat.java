@@ -32,7 +32,8 @@ record CsvNamedColumnFormat<E>(String separators, Parser<CsvRow, E> parser)
     @Override
     public E parse(String text) throws Exception {
       List<String> cells = CsvCellSplitter.parse(text, dialect.separator(), true);
-      boolean tooMany = cells.stream().skip(width).anyMatch(cell -> !cell.isBlank());
+      boolean tooMany =
+          cells.size() > width && cells.stream().skip(width).anyMatch(cell -> !cell.isBlank());
       if (cells.size() < width || tooMany) {
         throw new IllegalArgumentException(
             "expected "

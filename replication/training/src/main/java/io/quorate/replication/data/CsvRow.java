@@ -50,7 +50,12 @@ public final class CsvRow {
    * {@code null}. Otherwise fails as {@link #number} does.
    */
   public OptionalDouble optionalNumber(String column) {
-    String text = dialect.normalize(text(column));
+    String cell = text(column);
+    double plain = dialect.hasDecimalPoints() ? PlainDecimalParser.parse(cell) : Double.NaN;
+    if (!Double.isNaN(plain)) {
+      return OptionalDouble.of(plain);
+    }
+    String text = dialect.normalize(cell);
     if (CsvDialect.isMissing(text)) {
       return OptionalDouble.empty();
     }

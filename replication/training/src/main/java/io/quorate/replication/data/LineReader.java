@@ -223,6 +223,9 @@ final class LineReader<E> implements TextReader<E> {
         number++;
         break;
       }
+      if (copyOrdinaryBytes()) {
+        continue;
+      }
       byte b = buffer[next++];
       offset++;
       if (b == '\n' || b == '\r' && !isFollowedByLineFeed()) {
@@ -255,6 +258,21 @@ final class LineReader<E> implements TextReader<E> {
       line[length++] = b;
     }
     return text(begin, first);
+  }
+
+  /** Appends the bytes up to the next line break or quote. Returns whether there were any. */
+  private boolean copyOrdinaryBytes() {
+    int last = Math.min(end, next + line.length - length);
+    int stop = next;
+    while (stop < last && buffer[stop] != '\n' && buffer[stop] != '\r' && buffer[stop] != '"') {
+      stop++;
+    }
+    int count = stop - next;
+    System.arraycopy(buffer, next, line, length, count);
+    next = stop;
+    length += count;
+    offset += count;
+    return count > 0;
   }
 
   private boolean isFollowedByLineFeed() throws IOException {
