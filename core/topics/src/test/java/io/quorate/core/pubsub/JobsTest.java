@@ -95,6 +95,29 @@ class JobsTest {
     assertThat(await(bus.topics("**"))).hasSize(1);
   }
 
+  /** A low count would shorten the delays, and use up the attempts during the outage. */
+  @Test
+  void a_worker_that_has_returned_a_job_counts_the_failures_of_other_workers() {
+    await(bus.create("jobs", DURABLE));
+    AsyncSubscriber.Handler slow =
+        job -> {
+          runs.add(job.message().text() + ", attempt " + job.attempt());
+          return after(Duration.ofSeconds(10));
+        };
+    await(bus.subscribe("jobs", GROUP, AsyncSubscriber.of(slow)));
+    await(bus.publish("jobs", Message.of("first")));
+    await(bus.publish("jobs", Message.of("returned")));
+    sim.run(Duration.ofSeconds(3));
+
+    Subscription failing =
+        await(bus.subscribe("jobs", GROUP, job -> job.nack(Duration.ofSeconds(1))));
+    sim.run(Duration.ofMillis(500));
+    await(failing.unsubscribe());
+    sim.run(Duration.ofMinutes(1));
+
+    assertThat(runs).containsExactly("first, attempt 1", "returned, attempt 2");
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {1, 5_000})
   void a_bad_message_holds_only_its_own_key_however_many_wait_behind_it(int behind) {

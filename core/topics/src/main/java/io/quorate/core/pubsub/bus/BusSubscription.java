@@ -226,14 +226,14 @@ final class BusSubscription implements Subscription {
     if (renewals.handedAgain(effect, now)) {
       return;
     }
-    rewinds.heard(new HeldDelivery(this, effect, renewals.attemptOf(effect), now));
+    rewinds.heard(new HeldDelivery(this, effect, now));
     renewals.watch(effect);
     sharer.watch();
   }
 
   /** On the loop: queues a run. Call {@link #schedule} afterwards. */
   void heard(BrokerEffect.DeliverRun run, long now) {
-    if (runs == null || run.tag() <= lastTag || renewals.knowsAnyOf(run)) {
+    if (runs == null || run.tag() <= lastTag || renewals.isRenewing()) {
       for (int i = 0; i < run.count(); i++) {
         heard(run.delivery(i), now);
       }
@@ -322,11 +322,6 @@ final class BusSubscription implements Subscription {
     return renewals.isWithinItsTime(delivery, nowNanos);
   }
 
-  /** Any thread: {@code delivery} is returned without an attempt. */
-  void notTried(HeldDelivery delivery) {
-    renewals.notTried(delivery);
-  }
-
   /** Any thread: the subscriber has settled {@code delivery}. */
   void doneWith(HeldDelivery delivery) {
     if (isCurrent(delivery.effect()) && inHand.getAndDecrement() >= options.credits()) {
@@ -349,7 +344,6 @@ final class BusSubscription implements Subscription {
     BrokerEffect.Deliver effect = delivery.effect();
     if (settlement.verdict() == Verdict.ACK || settlement.verdict() == Verdict.REJECT) {
       places.settled(effect);
-      renewals.settled(effect);
     }
     if (settlement.verdict() == Verdict.ACK) {
       backoff.succeeded(bus.nowNanos());
@@ -471,6 +465,10 @@ final class BusSubscription implements Subscription {
         // Users' code may have left the thread interrupted; the next task starts without the flag.
         break;
       }
+      if (item instanceof HeldRun) {
+        // A run has about as many calls as a turn.
+        break;
+      }
     }
     running.set(false);
     schedule();
@@ -507,7 +505,6 @@ final class BusSubscription implements Subscription {
       forgetSuspicion(delivery);
     } else if (item instanceof HeldDelivery delivery) {
       if (take(delivery)) {
-        renewals.tried(delivery);
         start(delivery);
       } else {
         forgetSuspicion(delivery);

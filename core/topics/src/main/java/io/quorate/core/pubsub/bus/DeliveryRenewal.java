@@ -4,7 +4,6 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
-import io.quorate.core.pubsub.broker.BrokerLimits;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
@@ -44,27 +43,11 @@ final class DeliveryRenewal {
 
   private static final long MIN_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
   private static final long LEARN_AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-  private static final int MAX_GIVEN_BACK = 2 * BrokerLimits.MAX_CREDITS;
 
   /** The position of a message. */
   private record Place(String topic, int partition, long sequence) {
     static Place of(BrokerEffect.Deliver effect) {
       return new Place(effect.topic(), effect.partition(), effect.sequence());
-    }
-  }
-
-  /**
-   * The number of attempts of a message when it was returned.
-   *
-   * @param counted the number according to the broker
-   * @param real the number without deliveries that older brokers count although they were not
-   *     attempted
-   * @param inHand whether the subscriber was working on it, so that the next delivery is another
-   *     attempt
-   */
-  private record Attempts(int counted, int real, boolean inHand) {
-    int next(int countedNow) {
-      return real + Math.max(0, countedNow - counted - (inHand ? 0 : 1));
     }
   }
 
@@ -110,9 +93,6 @@ final class DeliveryRenewal {
   /** Deliveries that the subscriber keeps after its call, and that will time out soon; locked. */
   private final Set<HeldDelivery> kept = new LinkedHashSet<>();
 
-  /** Returned messages, with their attempts so far; locked. */
-  private final Map<Place, Attempts> givenBack = new LinkedHashMap<>();
-
   /** Deliveries marked as returned; the broker is notified when the subscriber responds again. */
   private final Queue<HeldDelivery> withheld = new ConcurrentLinkedQueue<>();
 
@@ -152,49 +132,6 @@ final class DeliveryRenewal {
     }
   }
 
-  /** Any thread: records that {@code delivery} was returned without an attempt. */
-  void notTried(HeldDelivery delivery) {
-    remember(delivery, false);
-  }
-
-  /** The subscriber's thread: the next delivery of this message counts as another attempt. */
-  void tried(HeldDelivery delivery) {
-    synchronized (givenBack) {
-      if (!givenBack.isEmpty() && givenBack.containsKey(Place.of(delivery.effect()))) {
-        remember(delivery, true);
-      }
-    }
-  }
-
-  private void remember(HeldDelivery delivery, boolean inHand) {
-    BrokerEffect.Deliver effect = delivery.effect();
-    synchronized (givenBack) {
-      givenBack.put(Place.of(effect), new Attempts(effect.attempt(), delivery.attempt(), inHand));
-      if (givenBack.size() > MAX_GIVEN_BACK) {
-        givenBack.remove(givenBack.keySet().iterator().next());
-      }
-    }
-  }
-
-  /** Any thread: drops the state of {@code message}, which is settled. */
-  void settled(BrokerEffect.Deliver message) {
-    synchronized (givenBack) {
-      if (!givenBack.isEmpty()) {
-        givenBack.remove(Place.of(message));
-      }
-    }
-  }
-
-  /**
-   * The number of attempts of the group for {@code message}, including this one, as far as known.
-   */
-  int attemptOf(BrokerEffect.Deliver message) {
-    synchronized (givenBack) {
-      Attempts before = givenBack.isEmpty() ? null : givenBack.get(Place.of(message));
-      return before == null ? message.attempt() : before.next(message.attempt());
-    }
-  }
-
   /**
    * Any thread: whether the broker must be notified when the subscriber starts {@code delivery},
    * because it has failed before or is on its last attempt, as far as known.
@@ -208,17 +145,9 @@ final class DeliveryRenewal {
     return run.kind() != TopicKind.MEMORY && !patient.contains(run.topic());
   }
 
-  /** Returns whether a message of {@code run} was here before, in an earlier subscription. */
-  boolean knowsAnyOf(BrokerEffect.DeliverRun run) {
-    synchronized (givenBack) {
-      for (int i = 0; i < run.count() && !(givenBack.isEmpty() && renewing.isEmpty()); i++) {
-        Place place = new Place(run.topic(), run.partition(), run.sequence() + i);
-        if (givenBack.containsKey(place) || renewing.containsKey(place)) {
-          return true;
-        }
-      }
-      return false;
-    }
+  /** Returns whether the broker is about to repeat a delivery that the subscriber is working on. */
+  boolean isRenewing() {
+    return !renewing.isEmpty();
   }
 
   /**
@@ -236,7 +165,6 @@ final class DeliveryRenewal {
       return false;
     }
     delivery.renewed(message, nowNanos);
-    remember(delivery, true);
     if (mayBeDeadly(delivery) && delivery.isTaken()) {
       bus.poisonGate().tellBegun(delivery, () -> {});
     }

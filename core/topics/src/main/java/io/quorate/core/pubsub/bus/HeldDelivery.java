@@ -58,14 +58,10 @@ final class HeldDelivery implements Delivery {
   /** A settlement made meanwhile; null if there is none. */
   private Said postponed;
 
-  /**
-   * @param attempt the number of attempts of the group, including this one
-   */
-  HeldDelivery(
-      BusSubscription subscription, BrokerEffect.Deliver effect, int attempt, long nowNanos) {
+  HeldDelivery(BusSubscription subscription, BrokerEffect.Deliver effect, long nowNanos) {
     this.subscription = subscription;
     this.effect = effect;
-    this.attempt = attempt;
+    this.attempt = effect.attempt();
     this.handedNanos = nowNanos;
     this.takenNanos = nowNanos;
   }
@@ -137,7 +133,6 @@ final class HeldDelivery implements Delivery {
       return false;
     }
     stage = Stage.SETTLED;
-    subscription.notTried(this);
     return true;
   }
 

@@ -103,7 +103,7 @@ final class HeldRun {
   }
 
   private HeldDelivery single(int index) {
-    return new HeldDelivery(subscription, effect.delivery(index), 1, handedNanos);
+    return new HeldDelivery(subscription, effect.delivery(index), handedNanos);
   }
 
   /** Decodes the delivery {@code index} for the subscriber. */

@@ -37,8 +37,7 @@ public sealed interface BrokerEffect {
    * @param epoch when the topic was created, by the broker's time; another one is another topic
    * @param tag grows with each delivery to the subscription, from 1; by it the delivery is settled
    * @param generation of the group when the subscription was given the partition
-   * @param attempt how often the group has tried the message, this time included; older brokers
-   *     count how often they have handed it out
+   * @param attempt how often the group has tried the message, this time included
    * @param heldFrom what is below it was handed out, or is gone; from here on something may be held
    *     back though later messages are not; {@link Long#MAX_VALUE} if the broker did not say
    * @hidden
