@@ -44,13 +44,17 @@ final class TrainingFaults {
 
   /** Injects the faults that are due before {@code worker} computes a part of {@code step}. */
   void beforeWork(NodeId worker, long step) {
-    killAt(step);
+    killAt(worker, step);
     if (worker.equals(STRAGGLER)) {
       LockSupport.parkNanos(DELAY.toNanos());
     }
   }
 
-  private synchronized void killAt(long step) {
+  private synchronized void killAt(NodeId worker, long step) {
+    if (master.equals(Optional.of(worker))) {
+      // A node that is killed waits for its threads, so it cannot kill itself.
+      return;
+    }
     if (step >= steps / 3 && nodes.isUp(VICTIM)) {
       bar.event("worker " + VICTIM + " is killed");
       nodes.kill(VICTIM);

@@ -28,7 +28,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
@@ -62,6 +64,9 @@ class JobRecordTest {
               new TrainingOptions.Limits(Duration.ofMinutes(2), Duration.ofSeconds(2), 10, 3));
   private Fleet<Cluster> fleet;
   private long brokenStep = -1;
+  private int parameters = 4;
+  private Duration shardTime = Duration.ofMillis(50);
+  private final Set<String> computing = new TreeSet<>();
   private String frozen = "";
   private boolean repeats;
   private Optimizer optimizer = Optimizer.sgd(0.01);
@@ -76,7 +81,7 @@ class JobRecordTest {
   }
 
   private Loss gradient(float[] model, Long step, float[] sum, StepContext context) {
-    fleet.sim.takeTime(Duration.ofMillis(50));
+    fleet.sim.takeTime(shardTime);
     if (step == brokenStep) {
       throw new IllegalStateException(CAUSE);
     }
@@ -87,16 +92,19 @@ class JobRecordTest {
   }
 
   private final class Gradient implements GradientFunction<Long> {
+    private final String node;
     private final String frozenDigest;
     private final boolean repeatsParameters;
 
-    Gradient(String frozenDigest, boolean repeatsParameters) {
+    Gradient(String node, String frozenDigest, boolean repeatsParameters) {
+      this.node = node;
       this.frozenDigest = frozenDigest;
       this.repeatsParameters = repeatsParameters;
     }
 
     @Override
     public Loss compute(float[] model, Long step, float[] sum, StepContext context) {
+      computing.add(node);
       return gradient(model, step, sum, context);
     }
 
@@ -127,7 +135,7 @@ class JobRecordTest {
       Environment node = fleet.on(name).environment();
       MasterBuilder master =
           TrainingMaster.builder(node, options, optimizer)
-              .initial(new float[4])
+              .initial(new float[parameters])
               .steps(STEPS)
               .listener(listener);
       jobs.put(
@@ -136,8 +144,8 @@ class JobRecordTest {
               fleet.on(name),
               options,
               change.apply(master),
-              TrainingWorker.builder(node, options, new Gradient(frozen, repeats), BATCHES)
-                  .parameters(4)));
+              TrainingWorker.builder(node, options, new Gradient(name, frozen, repeats), BATCHES)
+                  .parameters(parameters)));
     }
   }
 
@@ -172,6 +180,72 @@ class JobRecordTest {
       }
     }
     jobs.clear();
+  }
+
+  @Test
+  void two_nodes_compute_a_step_in_the_time_of_one_shard() {
+    start("a b c");
+    open("a b");
+    masterAfter(5);
+    long beganNanos = fleet.sim.nowNanos();
+    masterAfter(25);
+
+    assertThat(fleet.sim.nowNanos() - beganNanos).isLessThan(20 * shardTime.toNanos() * 3 / 2);
+    assertThat(computing).containsExactly("a", "b");
+  }
+
+  @Test
+  @Tag("slow")
+  void the_only_member_trains_alone_with_the_bits_of_an_all_reduce_among_three() {
+    parameters = 1 << 18;
+    options = TrainingOptions.of("ranker", "v1", 6, 1);
+    shardTime = Duration.ofMillis(1);
+    start("a");
+    open("a", master -> master.run(1).steps(3));
+    model(3);
+    open("a", master -> master.run(2).steps(6));
+    float[] alone = model(6);
+    fleet.close();
+
+    start("a b c");
+    open("a b c", master -> master.steps(6));
+    assertThat(model(6)).isEqualTo(alone);
+    assertThat(computing).containsExactly("a", "b", "c");
+  }
+
+  @Test
+  void one_of_several_members_waits_for_a_second_node() {
+    start("a b c");
+    open("a");
+    fleet.run(10);
+    assertThat(computing).isEmpty();
+
+    open("b");
+    masterAfter(5);
+    fleet.await(jobs.remove("b").shutdown());
+    fleet.run(10);
+    assertThat(taken).hasSizeLessThan(10);
+
+    open("c");
+    model(STEPS);
+  }
+
+  @Test
+  void a_slow_gradient_on_the_masters_node_delays_no_heartbeat_and_no_checkpoint() {
+    shardTime = Duration.ofSeconds(25);
+    options =
+        options.withLimits(
+            new TrainingOptions.Limits(Duration.ofMinutes(2), Duration.ofSeconds(2), 1, 3));
+    start("a b c");
+    open("a b", master -> master.steps(3));
+    String leader = masterAfter(2);
+    TrainingMaster master = jobs.get(leader).master().orElseThrow();
+    fleet.run(1);
+
+    assertThat(computing).contains(leader);
+    assertThat(fleet.report(leader.equals("a") ? "b" : "a", "training").number("step"))
+        .isEqualTo(2);
+    assertThat(fleet.await(master.report()).steps()).isEqualTo(3);
   }
 
   @Test

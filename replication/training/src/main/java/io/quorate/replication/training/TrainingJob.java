@@ -18,9 +18,9 @@ import java.util.function.Supplier;
 
 /**
  * This node's part in a training job on a cluster. The node that wins the job's election runs the
- * master, with its fencing token as the term, and every other node runs a worker. After the loss of
- * the master, another node continues from the newest checkpoint. Any two or more nodes may open the
- * job, with the same arguments. Thread-safe.
+ * master, with its fencing token as the term, and every node runs a worker. After the loss of the
+ * master, another node continues from the newest checkpoint. Any two or more nodes may open the
+ * job, with the same arguments. Only a cluster of one member trains on one node. Thread-safe.
  *
  * <p>A run is an agreed record: its data, steps and settings, its newest checkpoint and its
  * outcome. A node that restarts takes them from the record. Other data or settings are only a

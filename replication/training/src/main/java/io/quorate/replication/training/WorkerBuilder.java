@@ -110,22 +110,21 @@ public final class WorkerBuilder<B> {
    * @throws IllegalArgumentException if parameters or parallelism are out of their range
    */
   public TrainingWorker open() {
-    return open(given, 0);
-  }
-
-  RunData<B> data() {
-    return new RunData<>(
-        given, (batches, run, leader) -> master(leader).open(batches, run), FITTING);
-  }
-
-  private TrainingWorker open(BatchSource<B> batches, long run) {
-    WorkerDriver.Lanes<B> numbered = new WorkerDriver.Lanes<>(batches, lanes, run, traits.get());
-    Supplier<Optional<NodeId>> whoLeads =
+    Supplier<Optional<NodeId>> lookup =
         master.orElseThrow(
             () ->
                 new IllegalStateException(
                     "the lookup of the job's leader is missing: call master(...)"));
+    return open(given, 0, new WorkerDriver.Leader(lookup, Optional.empty()));
+  }
+
+  RunData<B> data() {
+    return new RunData<>(given, this::open, FITTING);
+  }
+
+  private TrainingWorker open(BatchSource<B> batches, long run, WorkerDriver.Leader leader) {
+    WorkerDriver.Lanes<B> numbered = new WorkerDriver.Lanes<>(batches, lanes, run, traits.get());
     return new TrainingWorker(
-        WorkerDriver.start(environment, options, parameters, numbered, whoLeads, parallelism));
+        WorkerDriver.start(environment, options, parameters, numbered, leader, parallelism));
   }
 }

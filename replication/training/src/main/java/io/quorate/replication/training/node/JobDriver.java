@@ -145,6 +145,7 @@ public final class JobDriver implements Lifecycle {
     if (ending) {
       return;
     }
+    roles.ifPresent(JobRoleRunner::adjustOwnWorker);
     if (wasListed && !listed.contains(self)) {
       // A master saves its checkpoints on its own node, so the node must not lead while it leaves.
       close();

@@ -22,12 +22,16 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the master or a worker of one attempt, as the job's election decides, and records the
+ * Runs this node's worker of one attempt, and the master if the job's election says so. Records the
  * master's outcome. The state belongs to the job's loop.
+ *
+ * <p>The master's own worker runs only beside another node's, except in a cluster of one member. So
+ * one node alone trains no run that the others contradict, or whose checkpoints would get no copy.
  */
 final class JobRoleRunner {
   private static final Logger log = LoggerFactory.getLogger(JobRoleRunner.class);
@@ -61,10 +65,13 @@ final class JobRoleRunner {
   private final CompletableFuture<Void> started = new CompletableFuture<>();
   private final CompletableFuture<Throwable> broken = new CompletableFuture<>();
 
-  /** At most one of these two is present. */
   private volatile Optional<Leading> leading = Optional.empty();
 
   private Optional<Lifecycle> worker = Optional.empty();
+
+  /** True once this node has been the only member. Its run goes on when the cluster grows. */
+  private boolean mayWorkAlone;
+
   private Optional<TrainingReport> report = Optional.empty();
 
   /** The token of the newest election result; empty if this node does not lead. */
@@ -128,23 +135,60 @@ final class JobRoleRunner {
       return;
     }
     token = next;
+    inTurn(() -> stopRole().thenCompose(stopped -> start(next)));
+  }
+
+  private void inTurn(Supplier<CompletableFuture<Void>> change) {
     changed =
         changed
-            .thenCompose(earlier -> stopRole())
-            .thenCompose(stopped -> start(next))
+            .thenCompose(earlier -> change.get())
             .handle(
                 (done, failure) ->
                     failure != null && broken.complete(FailureInspector.cause(failure)));
   }
 
-  /** The outcome of a role that this node ends by itself does not matter. */
+  /** The master goes first, so that it reports no loss of its own worker. */
   private CompletableFuture<Void> stopRole() {
-    Optional<Lifecycle> last = worker.or(() -> master().map(MasterDriver::view));
+    Optional<Lifecycle> last = master().map(MasterDriver::view);
     leading = Optional.empty();
+    return CompletableFuture.allOf(shutDown(last), stopWorker());
+  }
+
+  private CompletableFuture<Void> stopWorker() {
+    Optional<Lifecycle> last = worker;
     worker = Optional.empty();
-    return last.map(Lifecycle::shutdown)
+    return shutDown(last);
+  }
+
+  /** The outcome of a role that this node ends by itself does not matter. */
+  private CompletableFuture<Void> shutDown(Optional<Lifecycle> role) {
+    return role.map(Lifecycle::shutdown)
         .orElseGet(CompletableFuture::allOf)
         .handleAsync((done, failure) -> null, scope::finish);
+  }
+
+  /** Starts or stops the master's own worker, after a change of the other workers or members. */
+  void adjustOwnWorker() {
+    inTurn(
+        () -> {
+          Optional<WorkerHost> host =
+              master().map(MasterDriver::host).filter(its -> its.isOpen() && !scope.isClosed());
+          mayWorkAlone |= ledger.isOnlyMember();
+          boolean works = host.isPresent() && (mayWorkAlone || host.get().hasOthers());
+          if (host.isEmpty() || works == worker.isPresent()) {
+            return CompletableFuture.allOf();
+          }
+          return works ? startWorker(() -> Optional.of(environment.self()), host) : stopWorker();
+        });
+  }
+
+  private CompletableFuture<Void> startWorker(
+      Supplier<Optional<NodeId>> lookup, Optional<WorkerHost> host) {
+    WorkerDriver.Leader leader = new WorkerDriver.Leader(lookup, host);
+    return scope
+        .blocking(
+            environment.callbackExecutor(), () -> attempt.data.worker(attempt.plan.run(), leader))
+        .thenAccept(this::work);
   }
 
   private CompletableFuture<Void> start(OptionalLong term) {
@@ -155,9 +199,7 @@ final class JobRoleRunner {
     CompletableFuture<Void> running =
         term.isPresent()
             ? scope.blocking(users, () -> openMaster(term.getAsLong())).thenAccept(this::lead)
-            : scope
-                .blocking(users, () -> attempt.data.worker(attempt.plan.run(), this::leader))
-                .thenAccept(this::work);
+            : startWorker(this::leader, Optional.empty());
     return running.thenRun(() -> started.complete(null));
   }
 
@@ -176,6 +218,8 @@ final class JobRoleRunner {
 
   private void lead(Leading master) {
     leading = Optional.of(master);
+    master.driver.host().listen(() -> scope.execute(this::adjustOwnWorker));
+    scope.execute(this::adjustOwnWorker);
     scope.then(
         master.driver.report(),
         (result, failure) -> {

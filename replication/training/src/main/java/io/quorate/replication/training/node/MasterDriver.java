@@ -65,6 +65,7 @@ public final class MasterDriver {
   private final StateSaver saver;
   private final MasterSuspension suspension;
   private final TrainingMaster view;
+  private final WorkerHost host;
 
   /** The run that workers must name. Only the workers of a job on a cluster know their run. */
   private final long runOfWorkers;
@@ -111,6 +112,7 @@ public final class MasterDriver {
   private MasterDriver(
       Environment environment, MasterPlan plan, TrainingListener listener, Views views) {
     this.environment = environment;
+    this.host = new WorkerHost(environment.self());
     this.clock = new AwakeClock(environment.clock());
     this.options = plan.options();
     this.events = environment.eventLoop("training");
@@ -159,6 +161,10 @@ public final class MasterDriver {
         driver.saver.newest(fresh, plan.acceptsOtherSettings()),
         (state, failure) -> driver.begin(state, failure));
     return driver.view;
+  }
+
+  WorkerHost host() {
+    return host;
   }
 
   TrainingMaster view() {
@@ -289,6 +295,7 @@ public final class MasterDriver {
 
           @Override
           public void onDisconnected(NodeId peer) {
+            host.disconnected(peer);
             stepIfLeading(new MasterCore.Disconnected(peer, nowNanos()));
           }
         };
@@ -320,6 +327,7 @@ public final class MasterDriver {
     saver.keptData().map(MasterCore.Resumed::new).ifPresent(this::step);
     checkpoints.open(this::step);
     leading.complete(null);
+    host.open(opened);
     if (finishing) {
       step(new MasterCore.Finish(nowNanos()));
     }
@@ -345,6 +353,10 @@ public final class MasterDriver {
       request.refuse(e.getMessage());
       return;
     }
+    if (host.takes(request, message)) {
+      return;
+    }
+    host.heard(request.from());
     Optional<String> misfit =
         message instanceof TrainingMessage.Join join
                 && DataDescription.isOfRun(join.description(), runOfWorkers)
@@ -359,8 +371,8 @@ public final class MasterDriver {
     long id = ++lastRequest;
     requests.put(id, request);
     step(new MasterCore.Asked(id, request.from(), message, nowNanos()));
-    if (message instanceof TrainingMessage.Part) {
-      // The request was answered and its contents have been copied.
+    if (message instanceof TrainingMessage.Part && !request.from().equals(environment.self())) {
+      // The contents have been copied. This node's own worker recycles the array itself.
       channel.recycle(request.payload());
     }
   }
@@ -408,6 +420,9 @@ public final class MasterDriver {
     } else if (!reductionDriver.perform(effect, sender)) {
       if (effect instanceof MasterCore.Joined joined) {
         saver.trainsWith(joined.data());
+        host.joined(joined.worker());
+      } else if (effect instanceof MasterCore.Gone gone) {
+        host.gone(gone.worker());
       } else if (effect instanceof MasterCore.Stepped stepped) {
         stepsDone = stepped.stats().step() + 1;
       }

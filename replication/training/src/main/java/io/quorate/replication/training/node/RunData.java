@@ -1,7 +1,6 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.Lifecycle;
-import io.quorate.core.NodeId;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.RunInputs;
@@ -9,7 +8,6 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.function.Supplier;
 
 /** The batches of one node, and a factory for a worker that reads them. The calls may block. */
 public record RunData<B>(BatchSource<B> batches, Workers<B> workers, Fitting fitting) {
@@ -26,7 +24,7 @@ public record RunData<B>(BatchSource<B> batches, Workers<B> workers, Fitting fit
 
   /** Opens the worker that the application has configured, with other batches. */
   public interface Workers<B> {
-    Lifecycle open(BatchSource<B> batches, long run, Supplier<Optional<NodeId>> master);
+    Lifecycle open(BatchSource<B> batches, long run, WorkerDriver.Leader master);
   }
 
   /** Returns whether a run keeps a state of the data, such as its files or its table's version. */
@@ -62,7 +60,7 @@ public record RunData<B>(BatchSource<B> batches, Workers<B> workers, Fitting fit
     return fitting.fit(batches, shards);
   }
 
-  Lifecycle worker(long run, Supplier<Optional<NodeId>> master) {
+  Lifecycle worker(long run, WorkerDriver.Leader master) {
     return workers.open(batches, run, master);
   }
 }

@@ -38,6 +38,9 @@ public final class WorkerDriver {
   private final CompletableFuture<Void> finished = new CompletableFuture<>();
   private final CompletableFuture<PeerChannel> channel;
 
+  /** False if the channel belongs to this node's master. */
+  private final boolean ownsChannel;
+
   /** Present once the endpoint is open. */
   private Optional<AllReducePeerService> peers = Optional.empty();
 
@@ -47,14 +50,14 @@ public final class WorkerDriver {
       int parameters,
       int parallelism,
       WorkerData<?> data,
-      Supplier<Optional<NodeId>> master) {
+      Leader master) {
     this.environment = environment;
     this.parameters = parameters;
     EventLoop events = environment.eventLoop("training");
     String name = "worker of job " + options.job();
     this.loop = new Scope(events, environment.clock(), name, this::abandon);
     Executor lookups = environment.blockingExecutor("training-leader-" + options.job());
-    LeaderLookup leader = new LeaderLookup(loop, lookups, master);
+    LeaderLookup leader = new LeaderLookup(loop, lookups, master.lookup);
     this.link = new MasterLink(loop, options, data, parameters, leader);
     this.held = new HeldResultStore(MemoryBudget.of(environment), options, parameters, parallelism);
     Handler handler =
@@ -65,8 +68,20 @@ public final class WorkerDriver {
                 service -> service.serve(request), () -> request.refuse("worker is starting"));
           }
         };
-    this.channel = JobServiceRegistry.of(environment).open(options, events, handler);
+    this.ownsChannel = master.host.isEmpty();
+    this.channel =
+        master
+            .host
+            .map(host -> host.attach(handler))
+            .orElseGet(() -> JobServiceRegistry.of(environment).open(options, events, handler));
   }
+
+  /**
+   * The way to a worker's master.
+   *
+   * @param host present if the master runs on this node
+   */
+  public record Leader(Supplier<Optional<NodeId>> lookup, Optional<WorkerHost> host) {}
 
   /** The components of one lane. */
   public record Lane<B>(
@@ -97,7 +112,7 @@ public final class WorkerDriver {
       TrainingOptions options,
       int parameters,
       Lanes<B> lanes,
-      Supplier<Optional<NodeId>> master,
+      Leader master,
       int parallelism) {
     ArgumentBounds.requireAtLeast("parameters", parameters, 1);
     ArgumentBounds.requireRange("parallelism", parallelism, 1, 256);
@@ -147,7 +162,7 @@ public final class WorkerDriver {
     // Another worker of the job may start as soon as this one has finished.
     channel.whenComplete(
         (opened, problem) -> {
-          if (opened != null) {
+          if (opened != null && ownsChannel) {
             opened.close();
           }
         });
@@ -169,7 +184,10 @@ public final class WorkerDriver {
 
   /** Stops the worker, and completes once it has left the job. Thread-safe. */
   public CompletableFuture<Void> close() {
-    CompletableFuture<Void> free = JobServiceRegistry.of(environment).leave(link.options());
+    CompletableFuture<Void> free =
+        ownsChannel
+            ? JobServiceRegistry.of(environment).leave(link.options())
+            : new CompletableFuture<>();
     loop.execute(
         () -> {
           lanes.forEach(WorkerLane::stop);
@@ -193,7 +211,9 @@ public final class WorkerDriver {
         .whenComplete(
             (answer, failure) -> {
               held.close();
-              opened.close();
+              if (ownsChannel) {
+                opened.close();
+              }
               free.complete(null);
             });
   }
