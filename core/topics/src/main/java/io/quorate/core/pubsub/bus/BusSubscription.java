@@ -133,7 +133,7 @@ final class BusSubscription implements Subscription {
         slots == null
             && options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC
             && bus.acknowledgeDelayNanos() > 0;
-    this.runs = takesRuns ? new RunHandler(bus, this, subscriber) : null;
+    this.runs = takesRuns ? new RunHandler(bus, this) : null;
     this.sharer = new WorkSharer(bus, this, loop);
     this.backoff = new RetryBackoff(options, bus.nowNanos());
     this.rewinds = new KeyRewindTracker(bus, this);
@@ -487,7 +487,7 @@ final class BusSubscription implements Subscription {
       guard("onClosed", () -> subscriber.onClosed(closed.reason()));
       bus.onLoop(() -> bus.subscriptions().free(number));
     } else if (item instanceof HeldRun run) {
-      if (takesCalls() && !renewals.mayBeDeadly(run.effect)) {
+      if (goesOn() && !renewals.mayBeDeadly(run.effect)) {
         runs.handle(run);
       } else {
         queue.spread();
@@ -525,9 +525,14 @@ final class BusSubscription implements Subscription {
     }
   }
 
-  /** Any thread: whether the subscriber may begin a further delivery. */
-  boolean takesCalls() {
-    return open && !leaving && !failing.isAway();
+  /** The subscriber's thread: whether it may begin a further delivery of a run. */
+  boolean goesOn() {
+    return open && !leaving && !failing.isAway() && !Thread.currentThread().isInterrupted();
+  }
+
+  /** Calls the subscriber for a delivery of {@code run}; returns its failure, or null. */
+  String callFor(HeldRun run, int index) {
+    return SubscriberInvoker.failureOf(() -> subscriber.onDelivery(run.deliveryAt(index)));
   }
 
   /** Any thread: records that the subscriber works on {@code delivery}, unless it was returned. */

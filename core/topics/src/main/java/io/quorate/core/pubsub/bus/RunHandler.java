@@ -1,6 +1,5 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.pubsub.Subscriber;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -11,7 +10,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 final class RunHandler {
   private final BrokerBus bus;
   private final BusSubscription subscription;
-  private final Subscriber subscriber;
 
   /** True from the request for a timer until that timer looks at {@link #current}. */
   private final AtomicBoolean watched = new AtomicBoolean();
@@ -19,10 +17,9 @@ final class RunHandler {
   /** The run that the subscriber is working on; null if there is none. */
   private volatile HeldRun current;
 
-  RunHandler(BrokerBus bus, BusSubscription subscription, Subscriber subscriber) {
+  RunHandler(BrokerBus bus, BusSubscription subscription) {
     this.bus = bus;
     this.subscription = subscription;
-    this.subscriber = subscriber;
   }
 
   /** The subscriber's thread: handles deliveries until one needs attention, or none is left. */
@@ -40,14 +37,9 @@ final class RunHandler {
     int handled = 0;
     String failure = null;
     while (index != HeldRun.NONE && failure == null) {
-      int calling = index;
-      failure = SubscriberInvoker.failureOf(() -> subscriber.onDelivery(run.deliveryAt(calling)));
+      failure = subscription.callFor(run, index);
       if (failure == null) {
-        index =
-            run.advance(
-                ++handled < most
-                    && subscription.takesCalls()
-                    && !Thread.currentThread().isInterrupted());
+        index = run.advance(++handled < most && subscription.goesOn());
       }
     }
     current = null;
