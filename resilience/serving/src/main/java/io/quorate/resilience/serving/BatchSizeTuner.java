@@ -14,6 +14,7 @@ import java.util.function.LongSupplier;
  * so the tuner measures a single request for them instead.
  *
  * <p>Batches grow up to fourfold at a time while the number of rows hardly changes their duration.
+ * They are used only while the {@link BatchGainMeter} finds that they lower the time for a row.
  */
 final class BatchSizeTuner {
   private static final double SMALLER = 0.9;
@@ -41,9 +42,6 @@ final class BatchSizeTuner {
   /** A single request is measured after this many consecutive reductions of the size. */
   private static final int SHRINKS_IN_A_ROW = 2;
 
-  /** The same for any reductions: a size can settle at a limit whose fixed time is out of date. */
-  private static final int SHRINKS_IN_ALL = 6;
-
   /** The time of a batch under overload, as a multiple of the fixed time. */
   private static final int OVERLOAD_FACTOR = 6;
 
@@ -54,6 +52,7 @@ final class BatchSizeTuner {
   private static final long LEAST_NANOS = 100_000;
 
   private final BatchOptions options;
+  private final BatchGainMeter gain = new BatchGainMeter();
 
   /** The callers' timeout while the queue is overloaded, and 0 at other times. */
   private final LongSupplier overloadTimeoutNanos;
@@ -87,9 +86,6 @@ final class BatchSizeTuner {
   /** How often the batches have shrunk since they last grew. */
   private int shrinksInARow;
 
-  /** How often the batches have shrunk since the last measurement. */
-  private int shrinksInAll;
-
   /** True if the next batch is a single request, which measures the fixed time. */
   private boolean isMeasuring;
 
@@ -103,7 +99,7 @@ final class BatchSizeTuner {
 
   /** The largest number of rows for the next batch, at most {@code most}. */
   int rows(int most) {
-    return isMeasuring ? 1 : Math.min((int) rows, most);
+    return isMeasuring || !gain.mayJoin() ? 1 : Math.min((int) rows, most);
   }
 
   /**
@@ -112,7 +108,7 @@ final class BatchSizeTuner {
    * @param waiting the number of other requests that could take the place in the batch
    */
   boolean isTooSlowFor(long remainingNanos, int waiting) {
-    double margin = waiting >= rows ? OVERLOAD_MARGIN : 1;
+    double margin = waiting >= (gain.mayJoin() ? rows : 1) ? OVERLOAD_MARGIN : 1;
     return batches >= MIN_BATCHES && remainingNanos <= margin * typicalNanos;
   }
 
@@ -123,14 +119,15 @@ final class BatchSizeTuner {
    * @param most the largest number of rows that the model takes
    */
   void computed(int requests, int count, long tookNanos, int most) {
+    gain.computed(requests, count, tookNanos);
     if (isMeasuring && requests == 1) {
       // The typical time remains that of full batches, which the next requests will wait for.
       isMeasuring = false;
-      shrinksInAll = 0;
       fixedNanos = (fixedNanos + tookNanos) / 2;
       meanNanos = Math.max(meanNanos, fixedNanos);
       return;
     }
+    isMeasuring |= gain.needsSingle();
     sharesFixedTime = requests > OVERLOAD_FACTOR;
     // One slow batch, such as the first of a model or one during a pause of the JVM, changes
     // little.
@@ -148,7 +145,7 @@ final class BatchSizeTuner {
       if (typicalNanos > limitNanos()) {
         shrink(count);
       }
-    } else if (count > rows(most) - perRequest) {
+    } else if (count > Math.min((int) rows, most) - perRequest) {
       shrunkFromRows = 0;
       shrinksInARow = 0;
       rows = Math.min(Math.min(options.maxRows(), tooLarge - 1), grown(requests, count, tookNanos));
@@ -184,10 +181,7 @@ final class BatchSizeTuner {
       shrunkFromNanos = typicalNanos;
     }
     shrinksInARow++;
-    shrinksInAll++;
-    isMeasuring =
-        !comparesBatches()
-            && (shrinksInARow % SHRINKS_IN_A_ROW == 0 || shrinksInAll >= SHRINKS_IN_ALL);
+    isMeasuring |= !comparesBatches() && shrinksInARow % SHRINKS_IN_A_ROW == 0;
     rows = Math.max(1, Math.min(rows, 2 * count) * SMALLER);
   }
 

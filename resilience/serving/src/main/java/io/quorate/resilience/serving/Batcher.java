@@ -23,9 +23,10 @@ import java.util.stream.Stream;
  * Computes the requests for one model in batches. Thread-safe.
  *
  * <p>An idle model starts at once, even with a single request. While the model is busy, requests
- * gather, and the next batch takes as many as the model can compute within the target time. A
- * request is not computed if its caller has cancelled it, or if its deadline has passed or would
- * pass while others wait. The model is asked to terminate a batch that no caller awaits any more.
+ * gather, and the next batch takes as many as the model can compute within the target time. If that
+ * does not lower the time for a row, requests are computed one by one. A request is not computed if
+ * its caller has cancelled it, or if its deadline has passed or would pass while others wait. The
+ * model is asked to terminate a batch that no caller awaits any more.
  *
  * <p>Requests are served in their order of arrival. While the oldest ones keep expiring or being
  * cancelled, the newest go first, so that an overloaded model still answers at its capacity.

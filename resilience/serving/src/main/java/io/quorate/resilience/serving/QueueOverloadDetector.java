@@ -17,6 +17,9 @@ final class QueueOverloadDetector {
   private static final int MAX_LOSS_GAP_BATCHES = 2;
   private static final long MIN_PERIOD_NANOS = 1_000_000_000;
 
+  /** Losses within this share of the timeout form a series, however short the batches are. */
+  private static final double RAISE_GAP = 0.1;
+
   /** Periods without a loss after which earlier losses no longer count. */
   private static final int CALM_PERIODS = 2;
 
@@ -37,10 +40,9 @@ final class QueueOverloadDetector {
   private long lastLossBatch = -1;
   private long lastLossNanos;
   private long longerWaitBatch;
+  private long longerWaitNanos;
 
-  /**
-   * Consecutive batches, up to {@link #longerWaitBatch}, with a loss after more than the timeout.
-   */
+  /** Batches in a series, up to {@link #longerWaitBatch}, with a loss after the timeout. */
   private int longerWaits;
 
   private long beganBatch;
@@ -79,7 +81,7 @@ final class QueueOverloadDetector {
   /** Records the loss of a request that no older one was waiting ahead of. */
   void lost(long waitedNanos, long nowNanos) {
     if (isOverloaded) {
-      raiseTimeout(waitedNanos);
+      raiseTimeout(waitedNanos, nowNanos);
     } else if (lastLossBatch != batches) {
       lossyBatches = isIsolated(waitedNanos, nowNanos) ? 1 : lossyBatches + 1;
       isRelapse = nowNanos - relapseUntilNanos < 0;
@@ -105,9 +107,12 @@ final class QueueOverloadDetector {
   }
 
   /** Ignores single callers that leave late: each rise delays all patient callers further. */
-  private void raiseTimeout(long waitedNanos) {
+  private void raiseTimeout(long waitedNanos, long nowNanos) {
     if (waitedNanos > timeoutNanos && longerWaitBatch != batches) {
-      longerWaits = longerWaitBatch == batches - 1 ? longerWaits + 1 : 1;
+      boolean follows =
+          longerWaitBatch == batches - 1 || nowNanos - longerWaitNanos <= RAISE_GAP * timeoutNanos;
+      longerWaits = follows ? longerWaits + 1 : 1;
+      longerWaitNanos = nowNanos;
       longerWaitBatch = batches;
       if (longerWaits >= LOSSY_BATCHES_TO_RAISE) {
         timeoutNanos = waitedNanos;

@@ -30,11 +30,12 @@ class BatcherTest {
     final List<List<String>> batches = new ArrayList<>();
     int maxRows = 64;
     long nanosPerInput = ManualTime.MILLI;
+    long fixedNanos;
 
     @Override
     public List<Integer> predict(List<String> inputs) {
       batches.add(inputs);
-      time.pass(inputs.size() * nanosPerInput);
+      time.pass(fixedNanos + inputs.size() * nanosPerInput);
       if (inputs.contains("bad")) {
         throw new IllegalStateException("cannot compute bad");
       }
@@ -79,7 +80,8 @@ class BatcherTest {
 
   @Test
   void batches_stay_within_the_target_time() {
-    model.nanosPerInput = 5 * ManualTime.MILLI;
+    model.nanosPerInput = 4 * ManualTime.MILLI;
+    model.fixedNanos = 4 * ManualTime.MILLI;
     submit(1_000, Deadline.none());
     time.run();
 

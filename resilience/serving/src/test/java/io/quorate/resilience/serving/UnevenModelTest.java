@@ -183,9 +183,9 @@ class UnevenModelTest {
   @ParameterizedTest(name = "{0} s, batch size {1}")
   @CsvSource({
     "0.05, 64, 90, 101",
-    "0.1, 64, 70, 101",
-    "0.2, 64, 30, 90",
-    "0.3, 64, 20, 70",
+    "0.1, 64, 90, 101",
+    "0.2, 64, 80, 95",
+    "0.3, 64, 65, 80",
     "0.3, 1, 80, 101"
   })
   void a_timeout_of_a_few_model_times_needs_a_batch_size_of_one(
