@@ -1,18 +1,24 @@
 package io.quorate.onnx;
 
+import io.quorate.resilience.RealTime;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.Objects;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,28 +27,39 @@ import org.slf4j.LoggerFactory;
  * A temporary copy of a model with external weights. The runtime maps such weights into memory, so
  * a write to the original would change the answers. Close the copy once the model is loaded: the
  * system keeps a deleted file for as long as it is mapped, and frees it even after a crash.
+ *
+ * <p>A copy holds a file lock, so that other processes can tell it from that of a killed process.
+ * Process ids and host names cannot: containers that share a folder may have the same ones.
  */
 final class PrivateModelCopy implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);
 
-  /** Followed by the id, start time and host of the process. {@link OnnxFolder} ignores it. */
+  /** Followed by {@link #KERNEL} and {@link #PROCESS}. {@link OnnxFolder} ignores it. */
   private static final String PREFIX = ".quorate-weights-";
 
-  private static final Pattern NAME =
-      Pattern.compile(Pattern.quote(PREFIX) + "([0-9]{1,18})-[0-9]+-([0-9a-f]+)-.*");
+  /** A network file system may not show a lock to other machines. */
+  private static final String KERNEL = Integer.toHexString(kernelId().hashCode());
 
-  /** Containers and machines may share a folder, but cannot see each other's processes. */
-  private static final String HOST = Integer.toHexString(hostName().hashCode());
+  /** A process must not open its own lock again: closing that file would release the lock. */
+  private static final String PROCESS = Long.toHexString(RealTime.seed());
 
-  /** After this time, the copy of another host counts as abandoned. */
+  /** Empty until it is locked. It sorts before {@link #FILES}, and so is deleted after them. */
+  private static final String LOCK = "lock";
+
+  private static final String FILES = "model";
+
+  /** After this time, a copy without a usable lock counts as abandoned. */
   private static final Duration LONGEST_LOAD = Duration.ofDays(1);
 
   private final Path folder;
   private final Path model;
 
+  /** Null until the lock's file exists. */
+  private FileChannel lock;
+
   private PrivateModelCopy(Path folder, Path original) {
     this.folder = folder;
-    this.model = folder.resolve(original.getFileName());
+    this.model = folder.resolve(FILES).resolve(original.getFileName());
   }
 
   /**
@@ -54,10 +71,13 @@ final class PrivateModelCopy implements AutoCloseable {
       throws IOException {
     Path source = model.toAbsolutePath().getParent();
     Path parent = placeFor(ModelOutline.totalBytes(model), temporary, source);
-    Path folder = Files.createTempDirectory(parent, prefixOf(ProcessHandle.current()));
-    PrivateModelCopy copy = new PrivateModelCopy(folder, model);
+    PrivateModelCopy copy =
+        new PrivateModelCopy(
+            Files.createTempDirectory(parent, PREFIX + KERNEL + "-" + PROCESS + "-"), model);
     try {
+      copy.lock();
       copy.deleteLeftovers();
+      Path folder = Files.createDirectory(copy.model.getParent());
       Files.copy(model, copy.model);
       for (String name : weightFiles) {
         Path target = folder.resolve(name).normalize();
@@ -119,44 +139,64 @@ final class PrivateModelCopy implements AutoCloseable {
     }
   }
 
-  private static String prefixOf(ProcessHandle process) {
-    long startMillis = process.info().startInstant().map(Instant::toEpochMilli).orElse(0L);
-    return PREFIX + process.pid() + "-" + startMillis + "-" + HOST + "-";
-  }
-
-  /** Avoids {@code InetAddress}, which may wait for a name server. */
-  private static String hostName() {
+  /** The same in all containers of one Linux machine, until it restarts. */
+  private static String kernelId() {
     try {
-      return Files.readString(Path.of("/proc/sys/kernel/hostname"));
+      return Files.readString(Path.of("/proc/sys/kernel/random/boot_id"));
     } catch (IOException notLinux) {
       return Objects.toString(System.getenv("COMPUTERNAME"), "");
     }
   }
 
-  /** Deletes the copies of this user's processes that were killed while they loaded. */
-  private void deleteLeftovers() {
-    try (Stream<Path> entries = Files.list(folder.getParent())) {
-      for (Path entry : entries.filter(PrivateModelCopy::isLeftover).toList()) {
-        if (Files.getOwner(entry, LinkOption.NOFOLLOW_LINKS).equals(Files.getOwner(folder))) {
-          delete(entry);
-        }
+  private void lock() throws IOException {
+    lock =
+        FileChannel.open(
+            folder.resolve(LOCK), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+    try {
+      if (lock.tryLock() != null) {
+        lock.write(ByteBuffer.allocate(1));
       }
-    } catch (IOException | UncheckedIOException e) {
-      log.debug("old copies of weights not deleted folder={}", folder.getParent(), e);
+    } catch (IOException e) {
+      log.debug("copy of weights not locked folder={}", folder, e);
     }
   }
 
-  private static boolean isLeftover(Path entry) {
-    String name = entry.getFileName().toString();
-    Matcher parts = NAME.matcher(name);
-    if (!parts.matches()) {
-      return false;
-    } else if (!parts.group(2).equals(HOST)) {
-      return isAbandoned(entry);
+  /** Deletes the copies of this user's processes that were killed while they loaded. */
+  private void deleteLeftovers() {
+    try (DirectoryStream<Path> copies =
+        Files.newDirectoryStream(folder.getParent(), PREFIX + "*")) {
+      for (Path copy : copies) {
+        deleteIfLeftover(copy);
+      }
+    } catch (IOException | DirectoryIteratorException e) {
+      log.debug("old copies of weights not listed folder={}", folder.getParent(), e);
     }
-    return ProcessHandle.of(Long.parseLong(parts.group(1)))
-        .filter(process -> name.startsWith(prefixOf(process)))
-        .isEmpty();
+  }
+
+  private void deleteIfLeftover(Path copy) {
+    try {
+      if (Files.getOwner(copy, LinkOption.NOFOLLOW_LINKS).equals(Files.getOwner(folder))
+          && isLeftover(copy)) {
+        delete(copy);
+      }
+    } catch (IOException | UncheckedIOException e) {
+      log.debug("old copy of weights not deleted folder={}", copy, e);
+    }
+  }
+
+  private static boolean isLeftover(Path copy) throws IOException {
+    String name = copy.getFileName().toString();
+    Path file = copy.resolve(LOCK);
+    if (name.startsWith(PREFIX + KERNEL + "-" + PROCESS + "-")) {
+      return false;
+    } else if (!name.startsWith(PREFIX + KERNEL + "-") || file.toFile().length() == 0) {
+      return isAbandoned(copy);
+    }
+    try (FileChannel other = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      return other.tryLock() != null;
+    } catch (OverlappingFileLockException heldByAnotherThread) {
+      return false;
+    }
   }
 
   /** NFS keeps a deleted file that is still mapped under a name that begins with ".nfs". */
@@ -186,7 +226,12 @@ final class PrivateModelCopy implements AutoCloseable {
   @Override
   public void close() {
     try {
+      if (lock != null) {
+        lock.close();
+      }
       delete(folder);
+    } catch (NoSuchFileException e) {
+      log.debug("copy of weights is being deleted by another process folder={}", folder, e);
     } catch (IOException | UncheckedIOException e) {
       log.warn("copy of weights stays until a later process loads a model folder={}", folder, e);
     }

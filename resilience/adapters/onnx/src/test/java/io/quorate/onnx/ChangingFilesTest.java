@@ -10,9 +10,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -132,27 +134,33 @@ class ChangingFilesTest {
     moveIntoPlace(1);
     Path file = model("weights");
     try (PrivateModelCopy running = PrivateModelCopy.of(file, List.of("weights"), temporary)) {
-      String name =
-          running
-              .model()
-              .getParent()
-              .getFileName()
-              .toString()
-              .replaceFirst("(-[0-9]+)-[0-9]+", "$1-1");
-      Path left = Files.createDirectory(running.model().getParent().resolveSibling(name));
-      Files.write(left.resolve("weights"), table(1));
+      Path own = running.model().getParent().getParent();
+      // The copies of other containers on this machine, whatever their host names and process ids.
+      String prefix = own.getFileName().toString().replaceFirst("-[0-9a-f]+-[0-9]+$", "-abc-");
+      Path killed = Files.createDirectory(own.resolveSibling(prefix + 1));
+      Path loading = Files.createDirectory(own.resolveSibling(prefix + 2));
+      Path beginning = Files.createDirectory(own.resolveSibling(prefix + 3));
+      Files.write(killed.resolve("lock"), new byte[1]);
+      Files.write(loading.resolve("lock"), new byte[1]);
+      Files.createFile(beginning.resolve("lock"));
 
-      OnnxModelOpener.open(file, temporary, () -> {}).close();
+      try (FileChannel lock = FileChannel.open(loading.resolve("lock"), StandardOpenOption.WRITE)) {
+        assertThat(lock.tryLock()).isNotNull();
+        OnnxModelOpener.open(file, temporary, () -> {}).close();
+      }
 
-      assertThat(left).doesNotExist();
+      assertThat(killed).doesNotExist();
+      assertThat(loading).exists();
+      assertThat(beginning).exists();
       assertThat(running.model()).exists();
+      assertThat(own.resolve("lock")).as("the mark of a held lock").hasSize(1);
     }
   }
 
   @Test
   void the_copy_of_another_host_stays_until_it_is_old_and_unused() throws IOException {
     moveIntoPlace(1);
-    String prefix = ".quorate-weights-" + ProcessHandle.current().pid() + "-1-abc-";
+    String prefix = ".quorate-weights-other-abc-";
     Path loading = Files.createDirectory(temporary.resolve(prefix + 1));
     Path mapped = Files.createDirectory(temporary.resolve(prefix + 2));
     Path abandoned = Files.createDirectory(temporary.resolve(prefix + 3));
