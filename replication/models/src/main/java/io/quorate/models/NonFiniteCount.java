@@ -39,6 +39,8 @@ record NonFiniteCount(Map<String, Count> outputs) {
   /** The elements of one output. */
   static final class Count {
     private final long[] shape;
+    private final FieldNumberScanner fields =
+        new FieldNumberScanner(part -> addAll(part, MAX_DEPTH));
     private long elements;
     private long finite;
     private long nans;
@@ -84,7 +86,12 @@ record NonFiniteCount(Map<String, Count> outputs) {
       } else if (value instanceof Tensor tensor) {
         addTensor(tensor);
       } else if (depth < MAX_DEPTH) {
-        partsOf(value).forEach(part -> addAll(part, depth + 1));
+        Optional<Collection<?>> parts = partsOf(value);
+        if (parts.isPresent()) {
+          parts.get().forEach(part -> addAll(part, depth + 1));
+        } else if (value != null) {
+          fields.scan(value, MAX_DEPTH - depth);
+        }
       }
       return this;
     }
@@ -101,19 +108,21 @@ record NonFiniteCount(Map<String, Count> outputs) {
       }
     }
 
-    private static Collection<?> partsOf(Object value) {
+    /** Empty unless {@code value} is a container, all of whose parts belong to the answer. */
+    private static Optional<Collection<?>> partsOf(Object value) {
       if (value instanceof Collection<?> parts) {
-        return parts;
+        return Optional.of(parts);
       } else if (value instanceof Map<?, ?> map) {
-        return map.values();
+        return Optional.of(map.values());
       } else if (value instanceof Tensors tensors) {
-        return tensors.byName().values();
+        return Optional.of(tensors.byName().values());
       } else if (value instanceof Optional<?> optional) {
-        return optional.stream().toList();
+        return Optional.of(optional.stream().toList());
       } else if (value instanceof Record) {
-        return ACCESSORS.get(value.getClass()).stream().map(part -> read(part, value)).toList();
+        return Optional.of(
+            ACCESSORS.get(value.getClass()).stream().map(part -> read(part, value)).toList());
       }
-      return Arrays.asList(value instanceof Object[] parts ? parts : new Object[0]);
+      return value instanceof Object[] parts ? Optional.of(Arrays.asList(parts)) : Optional.empty();
     }
 
     private static Object read(Method accessor, Object owner) {
@@ -126,8 +135,8 @@ record NonFiniteCount(Map<String, Count> outputs) {
   }
 
   /**
-   * Scans tensors and numbers, also in arrays, collections, maps, optionals and records. Takes
-   * linear time.
+   * Scans tensors and numbers, also in arrays, collections, maps, optionals, records and fields.
+   * Takes linear time.
    */
   static NonFiniteCount of(Object answer) {
     Map<String, Count> outputs = new TreeMap<>();

@@ -7,9 +7,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.time.Duration;
+import java.util.AbstractList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -73,6 +76,61 @@ class NonFiniteAnswersTest {
     assertThat(loses(List.of(new Scored(null, NaN)), List.of(new Scored("a", 1)))).isTrue();
     assertThat(loses(Optional.of(NaN), Optional.of(1f))).isTrue();
     assertThat(loses(List.of(output("y", NaN)), List.of(output("y", 1)))).isTrue();
+  }
+
+  private static class Answer {
+    private final Object value;
+
+    Answer(Object value) {
+      this.value = value;
+    }
+
+    @Override
+    public String toString() {
+      return String.valueOf(value);
+    }
+  }
+
+  private static final class Ranking extends Answer {
+    Ranking(Object value) {
+      super(value);
+    }
+  }
+
+  @Test
+  void numbers_are_found_in_the_fields_of_other_classes() {
+    for (Function<Float, Object> answer :
+        List.<Function<Float, Object>>of(
+            Ranking::new,
+            x -> List.of(new Ranking(new float[] {1, x})),
+            x -> new Ranking(List.of(new Answer(x))),
+            x -> new Ranking(Map.of("a", new Scored("a", x))),
+            x -> new Ranking(Optional.of(output("y", x))))) {
+      assertThat(loses(answer.apply(NaN), answer.apply(1f))).isTrue();
+      assertThat(loses(answer.apply(NaN), answer.apply(NaN))).isFalse();
+      assertThat(loses(answer.apply(2f), answer.apply(1f))).isFalse();
+    }
+  }
+
+  @Test
+  void a_field_is_scanned_without_calls_of_its_code_and_only_in_part_if_it_is_huge() {
+    List<Float> lazy =
+        new AbstractList<>() {
+          @Override
+          public Float get(int index) {
+            throw new AssertionError("loaded");
+          }
+
+          @Override
+          public int size() {
+            throw new AssertionError("loaded");
+          }
+        };
+    List<Float> row = Collections.nCopies(Integer.MAX_VALUE, NaN);
+
+    assertThat(NonFiniteCount.of(new Ranking(lazy)).hasNan()).isFalse();
+    assertThat(NonFiniteCount.of(new Ranking(Collections.nCopies(row.size(), row))).hasNan())
+        .isTrue();
   }
 
   private static ScoredNode serving(IntFunction<float[]> stable, IntFunction<float[]> next) {
