@@ -19,12 +19,17 @@ public final class TokenScorerModel {
 
   /** The model, with random weights. Its output {@code y} has one score for each row. */
   public static byte[] bytes() {
+    return bytes(WIDTH);
+  }
+
+  /** A model with the same signature, whose hidden layers have {@code width} values. */
+  public static byte[] bytes(int width) {
     OnnxProtoBuilder graph = new OnnxProtoBuilder().text(2, "scorer");
     Random random = new Random(1);
     String last = "x";
     for (int layer = 0; layer <= HIDDEN_LAYERS + 1; layer++) {
-      int inputs = layer == 0 ? 1 : WIDTH;
-      int outputs = layer > HIDDEN_LAYERS ? 1 : WIDTH;
+      int inputs = layer == 0 ? 1 : width;
+      int outputs = layer > HIDDEN_LAYERS ? 1 : width;
       graph
           .message(5, weights("weights" + layer, inputs, outputs, random))
           .message(1, node("MatMul", last, "sums" + layer).text(1, "weights" + layer))

@@ -33,16 +33,16 @@ public final class OverloadBenchmark {
   /** The rows of the requests; each entry is equally frequent. */
   static final List<Integer> SIZES = List.of(1, 1, 2, 2, 3, 4, 5, 6, 10, 16);
 
-  private static final double MEAN_ROWS = SIZES.stream().mapToInt(i -> i).average().orElseThrow();
+  static final double MEAN_ROWS = SIZES.stream().mapToInt(i -> i).average().orElseThrow();
   private static final List<Double> LOADS = List.of(0.5, 0.8, 1.2, 2.0, 5.0);
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
   private static final Duration MAX_WAIT = Duration.ofMinutes(2);
   private static final int WARM_UP_CALLS = 200;
-  private static final int SETTLING_SECONDS = 10;
-  private static final int MEASURED_SECONDS = 20;
+  static final int SETTLING_SECONDS = 10;
+  static final int MEASURED_SECONDS = 20;
 
   /** Sends one request. The future fails unless the model has answered. */
-  private interface Client {
+  interface Client {
     CompletableFuture<?> call(int rows, Duration timeout);
   }
 
@@ -63,10 +63,8 @@ public final class OverloadBenchmark {
     String kind = arguments[2];
     try (ServerProcess meter = ServerProcess.onCore(core, CapacityMeter.class, file.toString());
         ServerProcess server = start(kind, core, file)) {
-      Client client = kind.equals("grpc") ? grpcClient(server) : httpClient(server);
-      for (int i = 0; i < WARM_UP_CALLS; i++) {
-        client.call(SIZES.get(i % SIZES.size()), MAX_WAIT).join();
-      }
+      Client client = client(kind, server, "ranker");
+      warmUp(client);
       List<String> results = new ArrayList<>();
       for (double load : LOADS) {
         awaitIdle(server);
@@ -91,6 +89,16 @@ public final class OverloadBenchmark {
     };
   }
 
+  static Client client(String kind, ServerProcess server, String model) {
+    return kind.equals("grpc") ? grpcClient(server, model) : httpClient(server, model);
+  }
+
+  static void warmUp(Client client) {
+    for (int i = 0; i < WARM_UP_CALLS; i++) {
+      client.call(SIZES.get(i % SIZES.size()), MAX_WAIT).join();
+    }
+  }
+
   /** The input of a request. */
   static float[] tokens(int rows) {
     float[] tokens = new float[rows * TokenScorerModel.TOKENS];
@@ -99,7 +107,7 @@ public final class OverloadBenchmark {
   }
 
   /** Lets the server finish the backlog of the previous load, which would lower the capacity. */
-  private static void awaitIdle(ServerProcess server) throws InterruptedException {
+  static void awaitIdle(ServerProcess server) throws InterruptedException {
     long beforeNanos;
     do {
       beforeNanos = server.cpuNanos();
@@ -108,15 +116,14 @@ public final class OverloadBenchmark {
   }
 
   /** Measured before each load, since the speed of a shared machine drifts. */
-  private static double rowsPerSecond(ServerProcess meter) throws IOException {
+  static double rowsPerSecond(ServerProcess meter) throws IOException {
     meter.process().getOutputStream().write('\n');
     meter.process().getOutputStream().flush();
     return Double.parseDouble(meter.process().inputReader(StandardCharsets.UTF_8).readLine());
   }
 
   /** The rows a second that are answered in time. Counting requests would favour small ones. */
-  private static double goodput(Client client, double requestsPerSecond)
-      throws InterruptedException {
+  static double goodput(Client client, double requestsPerSecond) throws InterruptedException {
     List<CompletableFuture<Integer>> measured = new ArrayList<>();
     long beganNanos = System.nanoTime();
     for (Arrival arrival : arrivals(requestsPerSecond)) {
@@ -172,13 +179,13 @@ public final class OverloadBenchmark {
   }
 
   /** The client states no deadline, and closes its connection at the timeout. */
-  private static Client httpClient(ServerProcess server) {
+  private static Client httpClient(ServerProcess server, String model) {
     HttpClient client = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     Map<Integer, String> bodies = new HashMap<>();
     return (rows, timeout) -> {
       String body = bodies.computeIfAbsent(rows, OverloadBenchmark::json);
       HttpRequest request =
-          HttpRequest.newBuilder(server.uri().resolve("/v2/models/ranker/infer"))
+          HttpRequest.newBuilder(server.uri().resolve("/v2/models/" + model + "/infer"))
               .header("Content-Type", "application/json")
               .POST(HttpRequest.BodyPublishers.ofString(body))
               .timeout(timeout)
@@ -203,18 +210,18 @@ public final class OverloadBenchmark {
         Arrays.toString(tokens(rows)));
   }
 
-  private static Client grpcClient(ServerProcess server) {
+  private static Client grpcClient(ServerProcess server, String model) {
     GrpcClient client = new GrpcClient(server);
     Map<Integer, byte[]> messages = new HashMap<>();
     return (rows, timeout) ->
-        client.inferAsync(messages.computeIfAbsent(rows, OverloadBenchmark::message), timeout);
+        client.inferAsync(messages.computeIfAbsent(rows, count -> message(model, count)), timeout);
   }
 
-  private static byte[] message(int rows) {
+  private static byte[] message(String model, int rows) {
     float[] tokens = tokens(rows);
     ByteBuffer raw = ByteBuffer.allocate(Float.BYTES * tokens.length);
     raw.order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer().put(tokens);
-    ModelInferRequest.Builder message = ModelInferRequest.newBuilder().setModelName("ranker");
+    ModelInferRequest.Builder message = ModelInferRequest.newBuilder().setModelName(model);
     message
         .addInputsBuilder()
         .setName("x")
