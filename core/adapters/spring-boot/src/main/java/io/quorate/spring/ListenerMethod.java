@@ -18,7 +18,6 @@ import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.GenericTypeResolver;
 import org.springframework.core.KotlinDetector;
-import org.springframework.objenesis.SpringObjenesis;
 import org.springframework.util.ReflectionUtils;
 
 /** One method with {@link TopicListener}. It is called through its bean's proxy. Thread-safe. */
@@ -50,8 +49,8 @@ final class ListenerMethod {
         topics.typed(
             topic,
             GenericTypeResolver.resolveType(method.getGenericParameterTypes()[0], target.type()));
-    if (bean instanceof Advised) {
-      requireSafeAdvice(target);
+    if (bean instanceof Advised proxy) {
+      arrangeAdvice(target, proxy);
     }
   }
 
@@ -98,35 +97,18 @@ final class ListenerMethod {
     }
   }
 
-  private void requireSafeAdvice(Target target) {
+  private void arrangeAdvice(Target target, Advised proxy) {
     List<Advisor> advisors = ProxyAdvice.around(target.method(), target.type(), bean);
     if (isBlocking() && !ProxyAdvice.ASYNC.in(advisors).isEmpty()) {
       throw new IllegalArgumentException(
           "with @Async, the message would be acknowledged before the work; return a"
               + " CompletableFuture, or use concurrency instead");
     }
-    // A guard rolls back after any exception.
-    if (advisors.stream().map(ProxyAdvice::of).noneMatch(ProxyAdvice.GUARD::equals)) {
-      for (MethodInterceptor advice : ProxyAdvice.TRANSACTION.in(advisors)) {
-        MethodTransaction.of(advice, target.method(), target.type())
-            .ifPresent(transaction -> requireRollback(transaction, target.method()));
-      }
-    }
-  }
-
-  /** Spring commits after a checked exception, and the next delivery would repeat that part. */
-  private static void requireRollback(MethodTransaction transaction, Method method) {
-    for (Class<?> declared : method.getExceptionTypes()) {
-      if (transaction.isReadOnly() || Modifier.isAbstract(declared.getModifiers())) {
-        continue;
-      }
-      Throwable example = (Throwable) new SpringObjenesis().newInstance(declared, false);
-      if (!transaction.rollsBackOn(example) && !transaction.commitsOnPurpose(example)) {
-        throw new IllegalArgumentException(
-            "Spring would commit after %s, although the message comes again; add rollbackFor ="
-                    .formatted(declared.getSimpleName())
-                + " Exception.class to @Transactional");
-      }
+    for (MethodInterceptor advice : ProxyAdvice.TRANSACTION.in(advisors)) {
+      MethodTransaction.of(advice, target.method(), target.type())
+          .filter(transaction -> !transaction.isReadOnly())
+          .map(transaction -> new ListenerTransactionAdvisor(target.method(), transaction))
+          .ifPresent(proxy::addAdvisor);
     }
   }
 

@@ -15,6 +15,7 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.env.Environment;
+import org.springframework.stereotype.Component;
 import org.springframework.util.ClassUtils;
 
 /** Finds and checks the methods with {@link TopicListener}, and creates their lazy beans. */
@@ -41,7 +42,9 @@ final class ListenerMethodFinder {
     for (String name : beans.getBeanNamesForType(Object.class, true, false)) {
       Class<?> type = ScopedProxyUtils.isScopedTarget(name) ? null : typeOf(name);
       for (Method method : type == null ? List.<Method>of() : annotatedIn(type)) {
-        Object bean = beans.isSingleton(name) ? beans.getBean(name) : null;
+        // A scoped proxy would hide the advice of its target.
+        boolean isScoped = beans.containsBeanDefinition(ScopedProxyUtils.getTargetBeanName(name));
+        Object bean = beans.isSingleton(name) && !isScoped ? beans.getBean(name) : null;
         ListenerMethod.Target target = new ListenerMethod.Target(bean, type, method);
         try {
           found.add(resolve(target, members));
@@ -65,7 +68,8 @@ final class ListenerMethodFinder {
   }
 
   private static List<Method> annotatedIn(Class<?> type) {
-    if (type.getName().startsWith("org.springframework.")) {
+    if (type.getName().startsWith("org.springframework.")
+        && !AnnotatedElementUtils.isAnnotated(type, Component.class)) {
       return List.of();
     }
     try {

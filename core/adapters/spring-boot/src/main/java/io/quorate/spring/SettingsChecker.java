@@ -44,14 +44,17 @@ final class SettingsChecker implements BeanFactoryPostProcessor, EnvironmentAwar
   public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {
     Map<String, ResolvableType> keys = rootKeys();
     for (ConfigurationPropertySource source : ConfigurationPropertySources.get(settings)) {
-      // Kubernetes, the command line and build tools set variables and system properties too.
-      if (source instanceof IterableConfigurationPropertySource names
-          && !(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource)
-          && new UnboundElementsSourceFilter().apply(source)) {
+      if (source instanceof IterableConfigurationPropertySource names && isChecked(source)) {
         names.stream().filter(ROOT::isAncestorOf).forEach(name -> requireKnown(name, 1, keys));
       }
     }
     Binder.get(settings).bind(ROOT, Bindable.of(ClusterProperties.class), unitsRequired(settings));
+  }
+
+  /** Kubernetes, the command line and build tools set variables and system properties too. */
+  static boolean isChecked(ConfigurationPropertySource source) {
+    return !(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource)
+        && new UnboundElementsSourceFilter().apply(source);
   }
 
   private static Map<String, ResolvableType> rootKeys() {

@@ -11,11 +11,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.StreamSupport;
 import org.springframework.boot.context.properties.bind.AbstractBindHandler;
 import org.springframework.boot.context.properties.bind.BindContext;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.core.convert.ConverterNotFoundException;
 import org.springframework.core.env.Environment;
 import org.springframework.util.StringUtils;
@@ -24,8 +26,10 @@ import org.springframework.util.StringUtils;
  * One valid topic of {@code quorate.topics}.
  *
  * @param codec the name of the bean that encodes its values
+ * @param statesPartitions false if an existing topic may have any number of partitions
  */
-record TopicDeclaration(String name, TopicOptions options, Optional<String> codec) {
+record TopicDeclaration(
+    String name, TopicOptions options, Optional<String> codec, boolean statesPartitions) {
   static final String PREFIX = "quorate.topics";
 
   private static final TopicProperties DEFAULTS =
@@ -47,8 +51,14 @@ record TopicDeclaration(String name, TopicOptions options, Optional<String> code
 
   private static TopicDeclaration of(String name, TopicProperties given) {
     try {
+      if (name.equals(given.deadLetterTopic())) {
+        throw new IllegalArgumentException("dead-letter-topic must be another topic, was " + name);
+      }
       return new TopicDeclaration(
-          TopicPattern.requireTopic(name), optionsOf(given), text(given.codec()));
+          TopicPattern.requireTopic(name),
+          optionsOf(given),
+          text(given.codec()),
+          given.partitions() != null);
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(keyOf(name) + ": " + e.getMessage(), e);
     }
@@ -96,6 +106,13 @@ record TopicDeclaration(String name, TopicOptions options, Optional<String> code
     return PREFIX + (topic.matches("[\\w-]+") ? "." + topic : "[" + topic + "]");
   }
 
+  /** Returns whether {@code existing} differs only in partitions that the settings leave open. */
+  boolean acceptsPartitionsOf(TopicOptions existing) {
+    return !statesPartitions
+        && existing.partitions() != options.partitions()
+        && conflictWith(existing.withPartitions(options.partitions())).isEmpty();
+  }
+
   /** Describes the options of an {@code existing} topic that differ, and can never change. */
   Optional<String> conflictWith(TopicOptions existing) {
     return fixedPart(existing).equals(fixedPart(options))
@@ -123,20 +140,27 @@ record TopicDeclaration(String name, TopicOptions options, Optional<String> code
     public Object onFailure(
         ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error)
         throws Exception {
+      boolean isRoot = name.toString().equals(PREFIX);
       if (!(error instanceof ConverterNotFoundException)
-          || target.getType().toClass() != TopicProperties.class) {
+          || !(isRoot || target.getType().toClass() == TopicProperties.class)) {
         throw error;
       }
-      String value = Binder.get(settings).bind(name, Bindable.of(String.class)).orElse("");
-      if (value.startsWith("tcp://")) {
+      if (!isInFile(name)) {
         // Kubernetes sets QUORATE_TOPICS_PORT for a service of that name.
         return null;
       }
+      String value = Binder.get(settings).bind(name, Bindable.of(String.class)).orElse("");
       if (!value.isBlank()) {
         throw new IllegalArgumentException(
             "%s must have settings, such as %s.kind: durable, was %s".formatted(name, name, value));
       }
-      return DEFAULTS;
+      return isRoot ? null : DEFAULTS;
+    }
+
+    private boolean isInFile(ConfigurationPropertyName name) {
+      return StreamSupport.stream(ConfigurationPropertySources.get(settings).spliterator(), false)
+          .filter(SettingsChecker::isChecked)
+          .anyMatch(source -> source.getConfigurationProperty(name) != null);
     }
   }
 }

@@ -5,6 +5,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Subscription;
+import io.quorate.core.pubsub.TopicOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -82,17 +83,22 @@ final class TopicStartup {
         .exceptionallyCompose(
             failure ->
                 bus.topics(topic.name())
-                    .handle(
-                        (found, unknown) ->
-                            unknown == null && !found.isEmpty()
-                                ? topic.conflictWith(found.get(0).options())
-                                : Optional.<String>empty())
+                    .exceptionally(unknown -> List.of())
                     .thenCompose(
-                        conflict ->
-                            CompletableFuture.failedFuture(
-                                conflict.isPresent()
-                                    ? new IllegalStateException(conflict.get())
-                                    : failure)));
+                        found ->
+                            found.isEmpty()
+                                ? CompletableFuture.failedFuture(failure)
+                                : adopt(topic, found.get(0).options(), failure)));
+  }
+
+  /** An undeclared dead-letter topic has been created with one partition. */
+  private static CompletableFuture<Void> adopt(
+      TopicDeclaration topic, TopicOptions existing, Throwable refusal) {
+    if (topic.acceptsPartitionsOf(existing)) {
+      return CompletableFuture.allOf();
+    }
+    return CompletableFuture.failedFuture(
+        topic.conflictWith(existing).<Throwable>map(IllegalStateException::new).orElse(refusal));
   }
 
   /** A listener that began earlier would spend its deliveries on stores that do not serve yet. */

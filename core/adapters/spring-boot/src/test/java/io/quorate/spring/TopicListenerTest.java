@@ -43,6 +43,7 @@ import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.interceptor.TransactionAspectSupport;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import reactor.core.publisher.Mono;
@@ -91,7 +92,7 @@ class TopicListenerTest {
   @EnableTransactionManagement
   static class Transactions {}
 
-  /** The first delivery fails in the method, and the second in the commit. */
+  /** The first delivery of each order fails in another way. */
   static class Books {
     private final JdbcTemplate database;
     private final Events events;
@@ -102,11 +103,15 @@ class TopicListenerTest {
     }
 
     @TopicListener(topic = "orders", group = "books")
-    @Transactional(rollbackFor = Exception.class)
-    void book(Order order, Delivery delivery) throws IOException {
+    @Transactional
+    CompletableFuture<Void> book(Order order, Delivery delivery) throws IOException {
       database.update("insert into orders values (?, ?)", order.id(), delivery.attempt());
       if (order.cents() == 1 && delivery.attempt() == 1) {
         throw new IOException("reset");
+      } else if (order.cents() == 3 && delivery.attempt() == 1) {
+        return new CompletableFuture<>();
+      } else if (order.cents() == 4 && delivery.attempt() == 1) {
+        TransactionAspectSupport.currentTransactionStatus().setRollbackOnly();
       }
       TransactionSynchronizationManager.registerSynchronization(
           new TransactionSynchronization() {
@@ -122,6 +127,7 @@ class TopicListenerTest {
               events.seen.add(order.id());
             }
           });
+      return CompletableFuture.allOf();
     }
   }
 
@@ -144,11 +150,14 @@ class TopicListenerTest {
                 TypedTopic<Order> orders = started(context).get("orders", Order.class);
                 orders.publish("a", new Order("method", 1)).join();
                 orders.publish("b", new Order("commit", 2)).join();
+                orders.publish("c", new Order("pending", 3)).join();
+                orders.publish("d", new Order("marked", 4)).join();
 
-                assertThat(events.next(2)).containsExactlyInAnyOrder("method", "commit");
+                assertThat(events.next(4))
+                    .containsExactlyInAnyOrder("method", "commit", "pending", "marked");
               });
       assertThat(database.queryForList("select attempt from orders", Integer.class))
-          .containsExactly(2, 2);
+          .containsExactly(2, 2, 2, 2);
     } finally {
       source.shutdown();
     }

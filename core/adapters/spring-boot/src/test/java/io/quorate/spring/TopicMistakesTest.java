@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.MessageBus;
-import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.Map;
@@ -88,12 +87,6 @@ class TopicMistakesTest {
     void handle(String order) {}
   }
 
-  static class CommitsHalf {
-    @Transactional
-    @TopicListener(topic = "orders", group = "books")
-    void handle(String order) throws IOException {}
-  }
-
   static class Hidden {
     @Transactional
     void other() {}
@@ -143,7 +136,6 @@ class TopicMistakesTest {
         Arguments.of(WithKey.class, "must be the value and optionally its Delivery"),
         Arguments.of(WithPlainFuture.class, "must return void, CompletionStage"),
         Arguments.of(FireAndForget.class, "acknowledged before the work"),
-        Arguments.of(CommitsHalf.class, "add rollbackFor = Exception.class"),
         Arguments.of(Hidden.class, "must not be private"),
         Arguments.of(Rivals.class, "book(String) has the group books of orders too"),
         Arguments.of(Idle.class, "concurrency must be 1 to 1024, was 0"),
@@ -177,6 +169,7 @@ class TopicMistakesTest {
           orders.max-age=7            | quorate.topics.orders.max-age must have a unit
           orders.max-message-size=4GB | quorate.topics.orders: max-message-size must be
           orders.kind=lasting         | quorate.topics.orders.kind
+          refunds.dead-letter-topic=refunds | dead-letter-topic must be another topic
           refunds=durable             | such as quorate.topics.refunds.kind: durable
           """)
   void a_wrong_setting_names_its_key(String setting, String message) {
@@ -191,6 +184,8 @@ class TopicMistakesTest {
         Map.of(
             "QUORATE_TOPICS_PORT", "tcp://10.0.0.7:80",
             "QUORATE_TOPICS_PORT_80_TCP", "tcp://10.0.0.7:80",
+            "QUORATE_TOPICS_ORDERS", "orders-v2",
+            "QUORATE_TOPICS_PREFIX", "",
             "QUORATE_TOPICS_SERVICE_HOST", "10.0.0.7");
     GuardedTest.application()
         .withInitializer(
