@@ -42,7 +42,8 @@ record CheckpointDeleter(
                 found
                     .map(info -> record.add(info).thenCompose(added -> copies.deleteOnPeers(info)))
                     .orElseGet(CompletableFuture::allOf))
-        .thenCompose(recorded -> store.changeFiles(() -> deleteOwn(id)))
+        .thenCompose(
+            recorded -> store.changeFiles(() -> files.busy().holds(id) ? null : deleteOwn(id)))
         .thenCompose(
             deleted -> archiver.map(its -> its.delete(id)).orElseGet(CompletableFuture::allOf));
   }

@@ -34,6 +34,7 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Copies checkpoints to peers and back. A copy is verified by the node that receives it before it
@@ -73,6 +74,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   /** Set once the classes that use this one exist. */
   private volatile Predicate<CheckpointInfo> isDeleted = info -> false;
+  private volatile Supplier<CompletableFuture<Void>> readDeletions = CompletableFuture::allOf;
 
   private volatile BiFunction<NodeId, CheckpointMessage.Keep, CompletableFuture<Void>> keeper =
       (from, keep) -> CompletableFuture.failedFuture(new RefusedException("the store is opening"));
@@ -113,8 +115,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   }
 
   /** Refuses to fetch the checkpoints that {@code deleted} selects. */
-  void exclude(Predicate<CheckpointInfo> deleted) {
+  void exclude(Predicate<CheckpointInfo> deleted, Supplier<CompletableFuture<Void>> read) {
     isDeleted = deleted;
+    readDeletions = read;
   }
 
   /** Passes each {@link CheckpointMessage.Keep} to {@code handler}, on the loop. */
@@ -301,6 +304,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       turn = turn.thenCompose(free -> roles.becomeHolder(scope));
     } else if (message instanceof CheckpointMessage.Chunk chunk) {
       receivedNanos.put(chunk.id(), scope.nowNanos());
+    } else if (message instanceof CheckpointMessage.Delete delete
+        && files.busy().holds(delete.info().id())) {
+      turn = turn.thenCompose(free -> readDeletions.get());
     }
     Set<CheckpointId> inUse = files.busy().all();
     answer(request, turn.thenCompose(free -> onDisk(() -> serve(message, inUse))));
@@ -343,7 +349,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       new Retention(files, keepLast.getAsInt()).collect(inUse);
     } else if (message instanceof CheckpointMessage.Delete delete) {
       CheckpointId id = delete.info().id();
-      if (files.isCommitted(id) && files.info(id).equals(delete.info())) {
+      // A copy with a tombstone is removed once its backup or reader has ended.
+      boolean isPostponed = inUse.contains(id) && isDeleted.test(delete.info());
+      if (!isPostponed && files.isCommitted(id) && files.info(id).equals(delete.info())) {
         files.delete(id);
       }
     } else {

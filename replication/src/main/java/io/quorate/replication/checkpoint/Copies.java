@@ -103,7 +103,7 @@ final class Copies implements AutoCloseable {
     this.finder = new PeerCheckpointFinder(placement, peers, spread, newest);
     this.upkeep = new CheckpointCopyMaintainer(placement, files, peers, spread, () -> keepLast);
     this.handoff = new LastCheckpointHandoff(placement, files, peers, spread);
-    peers.exclude(this::isDeleted);
+    peers.exclude(this::isDeleted, this::readDeletions);
     if (!followsList) {
       loop.execute(upkeep::restoreSoon);
     }
@@ -282,6 +282,11 @@ final class Copies implements AutoCloseable {
   /** Empty outside a cluster. */
   Optional<DeletionRecord> deletions() {
     return deletions;
+  }
+
+  /** See {@link DeletionRecord#refresh}. */
+  CompletableFuture<Void> readDeletions() {
+    return deletions.map(DeletionRecord::refresh).orElseGet(CompletableFuture::allOf);
   }
 
   /** Returns whether {@code info} is known to be deleted in the cluster. Any thread. */

@@ -63,6 +63,11 @@ final class DeletionRecord implements AutoCloseable {
 
   private long knownVersion;
 
+  /** The tombstones that {@link #lastWrite} will add, once the write before it has ended. */
+  private final List<Tombstone> unwritten = new ArrayList<>();
+
+  private CompletableFuture<Void> lastWrite = CompletableFuture.allOf();
+
   /** The running restores, whose checkpoints may still have tombstones. */
   private int restores;
 
@@ -87,7 +92,7 @@ final class DeletionRecord implements AutoCloseable {
   synchronized void follow() {
     watch = value.watch(unconfirmed -> readSoon());
     readSoon();
-    // A copy may have been on its way during the deletion.
+    // A copy may have been on its way, or in use, during the deletion.
     scope.every(PURGE_NANOS, this::purgeLateCopies);
   }
 
@@ -157,10 +162,12 @@ final class DeletionRecord implements AutoCloseable {
             });
   }
 
-  /** The deleted checkpoints that this node still has. Blocks. */
+  /**
+   * The deleted checkpoints that this node still has, and that no backup or reader holds. Blocks.
+   */
   private List<CheckpointId> ownCopies() {
     return Stream.concat(files.listed().ids().stream(), files.setAside().stream())
-        .filter(id -> names(id) && isOwnCopyDeleted(id))
+        .filter(id -> names(id) && !files.busy().holds(id) && isOwnCopyDeleted(id))
         .toList();
   }
 
@@ -173,9 +180,32 @@ final class DeletionRecord implements AutoCloseable {
     }
   }
 
-  /** Records the deletion of {@code info}, and removes this node's copy. */
+  /** Records the deletion of {@code info}, and removes this node's copy. Any thread. */
   CompletableFuture<Void> add(CheckpointInfo info) {
-    return change(stored -> plus(stored, Tombstone.of(info)));
+    return scope.call(() -> enqueue(info));
+  }
+
+  private CompletableFuture<Void> enqueue(CheckpointInfo info) {
+    unwritten.add(Tombstone.of(info));
+    if (unwritten.size() > 1) {
+      return lastWrite;
+    }
+    // Concurrent writes would each repeat the whole record until they win.
+    lastWrite = lastWrite.handle((done, failure) -> this).thenComposeAsync(ended -> write(), scope);
+    return lastWrite;
+  }
+
+  private CompletableFuture<Void> write() {
+    List<Tombstone> added = List.copyOf(unwritten);
+    unwritten.clear();
+    return change(
+        stored -> {
+          List<Tombstone> all = stored;
+          for (Tombstone tombstone : added) {
+            all = plus(all, tombstone);
+          }
+          return all;
+        });
   }
 
   /** Adds {@code added} unless it is present. A full record loses its oldest tombstone. */

@@ -8,6 +8,7 @@ import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.Result;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -15,9 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands the newest checkpoint of each job from a closing trainer to a spare, since the trainers'
- * disks may end with their processes. The spare fetches the checkpoint, so trainers that close
- * together cause one transfer. Owned by the event loop.
+ * Hands the newest and the pinned checkpoints of each job from a closing trainer to a spare, since
+ * the trainers' disks may end with their processes. The spare fetches the checkpoint, so trainers
+ * that close together cause one transfer. Owned by the event loop.
  */
 final class LastCheckpointHandoff {
   private static final Logger log = LoggerFactory.getLogger(LastCheckpointHandoff.class);
@@ -128,17 +129,18 @@ final class LastCheckpointHandoff {
 
   private CompletableFuture<Void> offerAll(List<NodeId> nodes, List<NodeId> holders) {
     return peers
-        .onDisk(this::newestOfEachJob)
+        .onDisk(this::newestAndPinned)
         .thenCompose(
             ids ->
                 FutureCombinators.each(
                     ids, id -> offer(new CheckpointMessage.Keep(id, holders.size() + 1), nodes)));
   }
 
-  private List<CheckpointId> newestOfEachJob() {
+  private List<CheckpointId> newestAndPinned() {
     return Retention.byJob(files).entrySet().stream()
         .filter(job -> !job.getKey().isEmpty())
-        .map(job -> job.getValue().get(0))
+        .map(Map.Entry::getValue)
+        .flatMap(ids -> ids.stream().filter(id -> id.equals(ids.get(0)) || files.pinned(id)))
         .toList();
   }
 

@@ -16,13 +16,17 @@ final class NewestCheckpointFinder {
 
   private final CheckpointFiles files;
   private final boolean readOnly;
+  private final Predicate<CheckpointInfo> isDeleted;
 
   /**
    * Searches {@code files}.
    *
    * @param readOnly whether damaged checkpoints stay in their place
+   * @param isDeleted identifies the checkpoints that stay only because they are in use
    */
-  NewestCheckpointFinder(CheckpointFiles files, boolean readOnly) {
+  NewestCheckpointFinder(
+      CheckpointFiles files, boolean readOnly, Predicate<CheckpointInfo> isDeleted) {
+    this.isDeleted = isDeleted;
     this.files = files;
     this.readOnly = readOnly;
   }
@@ -88,7 +92,11 @@ final class NewestCheckpointFinder {
     for (CheckpointId id : newestFirst) {
       CheckpointVerdict verdict = files.judge(id);
       if (verdict.isGood()) {
-        return new Here(Optional.of(files.info(id)), problems, unreadable);
+        CheckpointInfo info = files.info(id);
+        if (isDeleted.test(info)) {
+          continue;
+        }
+        return new Here(Optional.of(info), problems, unreadable);
       }
       if (verdict.state() == CheckpointVerdict.State.GONE) {
         continue;

@@ -407,13 +407,12 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   private CompletableFuture<Optional<CheckpointInfo>> newest(Optional<String> job) {
-    NewestCheckpointFinder local = new NewestCheckpointFinder(files, readOnly);
+    NewestCheckpointFinder local =
+        new NewestCheckpointFinder(files, readOnly, info -> copies.isDeleted(info));
     return whenFormed(
         () ->
             copies
-                .deletions()
-                .map(DeletionRecord::refresh)
-                .orElseGet(CompletableFuture::allOf)
+                .readDeletions()
                 .thenCompose(
                     purged ->
                         scope.blocking(

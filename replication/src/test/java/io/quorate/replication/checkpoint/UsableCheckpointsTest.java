@@ -59,7 +59,8 @@ class UsableCheckpointsTest {
   }
 
   private Optional<CheckpointInfo> usable(boolean readOnly) {
-    NewestCheckpointFinder.Here here = new NewestCheckpointFinder(files, readOnly).find();
+    NewestCheckpointFinder.Here here =
+        new NewestCheckpointFinder(files, readOnly, info -> false).find();
     return here.requireUsable("c", here.good());
   }
 
