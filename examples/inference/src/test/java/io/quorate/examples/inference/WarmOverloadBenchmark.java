@@ -62,14 +62,19 @@ public final class WarmOverloadBenchmark {
   /** A model that costs nothing gets through many calls quickly. A tenth of them time out. */
   private static void warmUp(OverloadBenchmark.Client cheap) {
     List<Integer> sizes = OverloadBenchmark.SIZES;
+    long answered = 0;
     for (int round = 0; round < CHEAP_CALLS / AT_ONCE; round++) {
-      boolean isHasty = round % 10 == 9;
-      Duration timeout = isHasty ? Duration.ofMillis(1) : Duration.ofMinutes(2);
-      IntStream.range(0, AT_ONCE)
-          .mapToObj(i -> cheap.call(sizes.get(i % sizes.size()), timeout))
-          .map(call -> isHasty ? call.handle((answer, late) -> null) : call)
-          .toList()
-          .forEach(CompletableFuture::join);
+      Duration timeout = round % 10 == 9 ? Duration.ofMillis(1) : Duration.ofMinutes(2);
+      // The JDK's client may close a timed-out connection that the next call already uses.
+      List<CompletableFuture<Boolean>> calls =
+          IntStream.range(0, AT_ONCE)
+              .mapToObj(i -> cheap.call(sizes.get(i % sizes.size()), timeout))
+              .map(call -> call.handle((answer, failure) -> failure == null))
+              .toList();
+      answered += calls.stream().filter(CompletableFuture::join).count();
+    }
+    if (answered < 0.8 * CHEAP_CALLS) {
+      throw new IllegalStateException("only " + answered + " calls of the warm-up were answered");
     }
   }
 
