@@ -97,8 +97,9 @@ class ReadmeFiguresTest {
     Section source = Section.of(link.group(2), link.group(3), edit);
     return switch (link.group(1)) {
       case "serving: an ONNX model with 1 million parameters, over HTTP" ->
-          serving(source, "Spring MVC with batches");
-      case "serving: the same, against its upper limit" -> serving(source, "ONNX Runtime alone");
+          rates(source.row("dense", "52 s", "FastAPI with batches"), "Quorate", "peer");
+      case "serving: a ranker whose limit is the runtime" ->
+          rates(source.row("ranker", "8 s", "FastAPI"), "Quorate", "peer");
       case "training: 1 million parameters on two workers" ->
           figures(source.row("AdamW with `fused=True`"), "ratio", "lowest", "highest");
       case "Raft: fsynced puts of 100 B on the leader of three processes, with TLS" ->
@@ -118,14 +119,6 @@ class ReadmeFiguresTest {
               source.row("jgroups-raft, timeout of 300 ms").figure("CPU, ms a second"));
       default -> throw new AssertionError("add the source cells of '" + link.group(1) + "' here");
     };
-  }
-
-  private static List<BigDecimal> serving(Section source, String peer) {
-    Row theirs = source.row("1,077,258", peer);
-    return List.of(
-        source.row("1,077,258", "Quorate").figure("requests a second"),
-        theirs.figure("requests a second"),
-        theirs.figure("ratio of Quorate to it"));
   }
 
   /** The throughput of two contenders, and their ratio with its range. */
