@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.framework.Advised;
@@ -26,6 +27,7 @@ final class ListenerMethod {
   private final Method invocable;
   private final TypedTopic<Object> topic;
   private final SubscribeOptions options;
+  private final AtomicInteger running = new AtomicInteger();
 
   /**
    * The annotated {@code method} of a {@code bean}, whose class without proxies is {@code type}.
@@ -118,8 +120,35 @@ final class ListenerMethod {
 
   CompletableFuture<Subscription> subscribe() {
     return isBlocking()
-        ? topic.subscribe(options, this::invoke)
-        : topic.subscribeAsync(options, this::start);
+        ? topic.subscribe(options, this::run)
+        : topic.subscribeAsync(options, this::runAsync);
+  }
+
+  /** Returns whether a message is being handled. */
+  boolean isBusy() {
+    return running.get() > 0;
+  }
+
+  private void run(Object value, Delivery delivery) throws IllegalAccessException {
+    running.incrementAndGet();
+    try {
+      invoke(value, delivery);
+    } finally {
+      running.decrementAndGet();
+    }
+  }
+
+  private CompletionStage<?> runAsync(Object value, Delivery delivery)
+      throws IllegalAccessException {
+    running.incrementAndGet();
+    try {
+      CompletionStage<?> work = start(value, delivery);
+      running.incrementAndGet();
+      work.whenComplete((result, failure) -> running.decrementAndGet());
+      return work;
+    } finally {
+      running.decrementAndGet();
+    }
   }
 
   private CompletionStage<?> start(Object value, Delivery delivery) throws IllegalAccessException {

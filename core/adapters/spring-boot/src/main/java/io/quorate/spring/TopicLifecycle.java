@@ -131,7 +131,7 @@ final class TopicLifecycle implements SmartLifecycle, SmartInitializingSingleton
     }
     return ended
         .startup()
-        .drain(drainTimeout)
+        .drain(listeners, drainTimeout)
         .exceptionally(
             failure -> {
               log.warn("a listener did not end in order, so its messages may come again", failure);

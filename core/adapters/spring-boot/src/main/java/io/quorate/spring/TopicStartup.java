@@ -1,5 +1,6 @@
 package io.quorate.spring;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
@@ -27,6 +28,10 @@ final class TopicStartup {
   private static final Logger log = LoggerFactory.getLogger(TopicStartup.class);
   private static final int OK = 200;
   private static final int FAILURES_BEFORE_WARNING = 100;
+
+  /** The pauses for which a drain awaits the broker after the last message has been handled. */
+  private static final int IDLE_PAUSES = 20;
+
   private static final Executor SOON =
       CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS, Runnable::run);
 
@@ -159,17 +164,33 @@ final class TopicStartup {
         : CompletableFuture.allOf().thenCompose(now -> step.get());
   }
 
-  /** Begins no further step or delivery, and waits for up to {@code timeout} for running ones. */
-  CompletableFuture<Void> drain(Duration timeout) {
+  /**
+   * Begins no further step or delivery, and waits for up to {@code timeout} for running ones. A
+   * node without a majority gets no answer from the broker, so that wait is short.
+   */
+  CompletableFuture<Void> drain(List<ListenerMethod> listeners, Duration timeout) {
     List<CompletableFuture<Subscription>> begun;
     synchronized (this) {
       stopped = true;
       subscriptions.removeIf(CompletableFuture::isCompletedExceptionally);
       begun = List.copyOf(subscriptions);
     }
-    return CompletableFuture.allOf(
-        begun.stream()
-            .map(subscription -> subscription.thenCompose(open -> open.drain(timeout)))
-            .toArray(CompletableFuture<?>[]::new));
+    CompletableFuture<Void> drained =
+        CompletableFuture.allOf(
+            begun.stream()
+                .map(subscription -> subscription.thenCompose(open -> open.drain(timeout)))
+                .toArray(CompletableFuture<?>[]::new));
+    failWhenIdle(drained, listeners, IDLE_PAUSES);
+    return drained;
+  }
+
+  private static void failWhenIdle(
+      CompletableFuture<Void> drained, List<ListenerMethod> listeners, int pausesLeft) {
+    if (pausesLeft == 0) {
+      drained.completeExceptionally(new IndeterminateException("the broker does not answer"));
+    } else if (!drained.isDone()) {
+      int left = listeners.stream().anyMatch(ListenerMethod::isBusy) ? IDLE_PAUSES : pausesLeft - 1;
+      SOON.execute(() -> failWhenIdle(drained, listeners, left));
+    }
   }
 }
