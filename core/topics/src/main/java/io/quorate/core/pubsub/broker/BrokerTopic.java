@@ -146,7 +146,9 @@ final class BrokerTopic {
    */
   void change(TopicOptions wish) {
     // The runs of a cursor must time out in their order, even if the time limit becomes shorter.
-    groups.values().forEach(group -> group.cursors.forEach(cursor -> cursor.runs.spread()));
+    groups
+        .values()
+        .forEach(group -> group.cursors.forEach(cursor -> cursor.runs.spreadWithHolders()));
     options = wish;
     ackTimeoutMillis = wish.redelivery().ackTimeout().toMillis();
     dedup.resize(wish.dedupWindow(), wish.maxProducers());

@@ -154,7 +154,7 @@ final class Cursor extends Timed {
 
   /** All unsettled messages by sequence. Spreads the runs. */
   AscendingMap<Unsettled> unsettled() {
-    runs.spread();
+    runs.spreadWithHolders();
     return unsettled;
   }
 
@@ -400,7 +400,7 @@ final class Cursor extends Timed {
         partition,
         generation,
         entries.timestampMillis(span.from()),
-        copies ? entries.copy(span.from(), span.to()) : entries.view(),
+        copies ? turn.copies.copyOf(log, entries.sequence(span.from()), span) : entries.view(),
         copies ? 0 : span.from(),
         span.to() - span.from(),
         heldFrom());
@@ -421,7 +421,7 @@ final class Cursor extends Timed {
         generation,
         message == null ? 1 : message.failures + 1,
         entry.timestampMillis(),
-        DeadLetterRouter.asPublished(turn, entry.encoded()).detached(),
+        DeadLetterRouter.asPublished(turn, turn.copies.copyOf(log, entry)),
         Optional.ofNullable(
             entry.replyTo() != null && ReadOnlySubscriberRules.mayReply(this)
                 ? entry.replyTo()

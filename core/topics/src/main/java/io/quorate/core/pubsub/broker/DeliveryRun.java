@@ -34,6 +34,16 @@ final class DeliveryRun {
         first().spread();
       }
     }
+
+    /**
+     * In the table of a cursor: spreads all runs of each holder. The tags of several cursors
+     * interleave, so any other order would insert into the middle of the holder's map.
+     */
+    void spreadWithHolders() {
+      while (!runs.isEmpty()) {
+        first().holder.runs.spread();
+      }
+    }
   }
 
   final Cursor cursor;

@@ -20,6 +20,7 @@ final class Turn {
   final MessageMemory memory;
   final SortedMap<String, BrokerTopic> topics = new TreeMap<>();
   final Agenda agenda = new Agenda();
+  final DeliveryCopyCache copies = new DeliveryCopyCache();
   final PatternIndex patterns = new PatternIndex();
 
   /** Subscriptions that may have room for messages of partitions that they do not own. */
@@ -76,6 +77,7 @@ final class Turn {
     }
     List<BrokerEffect> taken = effects;
     effects = new ArrayList<>();
+    copies.clear();
     return taken;
   }
 
