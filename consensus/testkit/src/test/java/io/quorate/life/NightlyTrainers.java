@@ -28,6 +28,7 @@ final class NightlyTrainers {
   int checkpointEvery = 100;
   double rate = 1;
   boolean acceptsOtherSettings;
+  boolean isBroken;
 
   /** The number of gradients that all nodes have computed. */
   int gradients;
@@ -50,6 +51,9 @@ final class NightlyTrainers {
     GradientFunction<Long> gradient =
         (model, step, sum, context) -> {
           shop.simulation.takeTime(Duration.ofSeconds(1));
+          if (isBroken) {
+            throw new IllegalStateException("the feature service is down");
+          }
           gradients++;
           sum[0] -= 1;
           return new Loss(1, 1);

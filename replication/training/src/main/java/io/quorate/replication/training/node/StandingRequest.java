@@ -40,7 +40,7 @@ final class StandingRequest {
   private boolean isPolling;
   private volatile List<NodeId> blockers = List.of();
 
-  /** A participant that had no request. While that holds, no other node needs to be asked. */
+  /** A participant that had no request. While that holds, no other running node is asked. */
   private Optional<NodeId> objector = Optional.empty();
 
   /** Tells {@code outrun} the lowest run of the other nodes, if all of them await later ones. */
@@ -92,7 +92,12 @@ final class StandingRequest {
     List<NodeId> all =
         Stream.concat(participants.stream(), ledger.run().nodes().stream()).distinct().toList();
     Survey empty = new Survey(new TreeMap<>(), new TreeSet<>(), ledger.isOnlyMember());
-    return poll.collect(state, only.map(List::of).orElse(all), empty)
+    // An unreachable participant counts as stopped only if it fails each poll for a while.
+    List<NodeId> watched =
+        participants.stream()
+            .filter(node -> only.equals(Optional.of(node)) || !poll.hasAnswered(node))
+            .toList();
+    return poll.collect(state, only.isPresent() ? watched : all, empty)
         .thenCompose(
             survey -> {
               objector =
