@@ -12,8 +12,12 @@ import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -107,6 +111,48 @@ class CheckpointDeletionTest {
     shop.run(65);
 
     assertThat(NODES).map(node -> newestStep(store(node))).containsOnly(1L);
+  }
+
+  @Test
+  void a_backup_keeps_a_checkpoint_that_is_deleted_while_it_is_read() {
+    Map<String, ShardSource> shards = new TreeMap<>();
+    for (int i = 0; i < 8; i++) {
+      shards.put("s" + i, ShardSource.of(new byte[2_000_000]));
+    }
+    CheckpointId old = shop.await(store("n1").save(1, Map.of(), shards, SaveProgress.NONE)).id();
+    save(store("n1"), 2);
+    shop.run(10);
+    shop.simulation.network().bandwidth(NodeId.of("operator"), 20_000_000L);
+    long sentBytes = shop.simulation.network().sentBytes();
+    List<CompletableFuture<?>> deletions = new ArrayList<>();
+    shop.simulation.every(
+        Duration.ofMillis(50),
+        () -> {
+          if (deletions.isEmpty() && shop.simulation.network().sentBytes() > sentBytes + 1e6) {
+            NODES.forEach(node -> deletions.add(store(node).delete(old)));
+          }
+        });
+
+    assertThat(shop.succeed("backup -").output().length).isGreaterThan(16_000_000);
+    assertThat(deletions).anyMatch(its -> its.isDone() && !its.isCompletedExceptionally());
+    shop.run(65);
+    assertThat(holdersOf(old)).isEmpty();
+  }
+
+  @Test
+  void concurrent_deletions_share_their_writes() {
+    List<CheckpointId> ids = new ArrayList<>();
+    for (int step = 0; step < 100; step++) {
+      Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[9]));
+      ids.add(shop.await(store("n1").save(step, Map.of(), shards, SaveProgress.NONE)).id());
+    }
+    shop.run(2);
+    long sentBytes = shop.simulation.network().sentBytes();
+
+    ids.stream().map(store("n1")::delete).toList().forEach(shop::await);
+
+    assertThat(shop.simulation.network().sentBytes() - sentBytes).isLessThan(2_000_000);
+    assertThat(ids).allMatch(id -> holdersOf(id).isEmpty());
   }
 
   @Test

@@ -10,9 +10,12 @@ import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.training.TrainingException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -253,6 +256,20 @@ class SpareHolderTest {
     shop.run(10);
 
     assertThat(shop.await(store("n1").latest()).orElseThrow().step()).isEqualTo(2);
+  }
+
+  @Test
+  void trainers_that_exit_leave_their_pinned_checkpoint_behind() {
+    CheckpointStore store = store("n4");
+    job.train(TRAINERS, 1);
+    CheckpointInfo best = shop.await(store.latest()).orElseThrow();
+    shop.await(store.pin(best.id()));
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[9]));
+    shop.await(store.save(5, best.metadata(), shards, SaveProgress.NONE));
+    closeTrainers(TRAINERS);
+
+    assertThat(VOTERS.stream().flatMap(this::filesOn))
+        .contains("ranker/" + best.id() + "/manifest");
   }
 
   @Test

@@ -69,9 +69,7 @@ final class LastCheckpointHandoff {
     }
     CompletableFuture<Void> handed =
         askRoles(mayAddHolder ? placement.listed() : holders)
-            .thenApply(isSpare -> candidates(isSpare, holders))
-            .thenCompose(
-                nodes -> nodes.isEmpty() ? CompletableFuture.allOf() : offerAll(nodes, holders));
+            .thenCompose(isSpare -> handOff(isSpare, holders));
     scope.finishAfter(
         HANDOFF_NANOS,
         () -> handed.completeExceptionally(new RefusedException("the copy takes too long")));
@@ -83,6 +81,19 @@ final class LastCheckpointHandoff {
               FailureInspector.reason(failure));
           return null;
         });
+  }
+
+  private CompletableFuture<Void> handOff(
+      SortedMap<NodeId, Boolean> isSpare, List<NodeId> holders) {
+    List<NodeId> nodes = candidates(isSpare, holders);
+    if (!nodes.isEmpty()) {
+      return offerAll(nodes, holders);
+    }
+    List<NodeId> silent =
+        placement.spares().stream().filter(node -> !isSpare.containsKey(node)).toList();
+    return silent.isEmpty()
+        ? CompletableFuture.allOf()
+        : CompletableFuture.failedFuture(new RefusedException("no answer from spares " + silent));
   }
 
   /** Completes with the answer of each other node among {@code nodes} that answers in time. */
