@@ -1,6 +1,7 @@
 package io.quorate.replication.replica;
 
 import io.quorate.core.EventLoop;
+import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.replication.local.store.Cell;
 import io.quorate.replication.local.store.Key;
@@ -19,6 +20,8 @@ public final class ReplicaPageReader implements KeyPageSource {
 
   /** Values can be large, and a page is in memory as a whole. */
   private static final int KEYS_WITH_VALUES = 100;
+
+  private static final long FULL_DISK_NANOS = 10_000_000_000L;
 
   private static final byte[] NO_VALUE = new byte[0];
 
@@ -76,6 +79,9 @@ public final class ReplicaPageReader implements KeyPageSource {
       CompletableFuture<Optional<Cell>> cell = table.read(key);
       if (!cell.isDone() || cell.isCompletedExceptionally()) {
         int after = i + 1;
+        if (!table.store().isWritable()) {
+          limitWait(cell, result);
+        }
         cell.whenComplete(
             (its, failure) -> {
               if (failure == null) {
@@ -90,5 +96,14 @@ public final class ReplicaPageReader implements KeyPageSource {
       cell.join().ifPresent(held -> page.found().add(new KeyScanPage.Found(key, held)));
     }
     loop.execute(() -> result.complete(page));
+  }
+
+  /** A read waits until its value is durable, which a full disk may postpone without limit. */
+  private void limitWait(CompletableFuture<?> cell, CompletableFuture<KeyScanPage> result) {
+    String reason = "a write waits for room on this node's disk; free some space, and try again";
+    EventLoop.Timer limit =
+        loop.schedule(
+            FULL_DISK_NANOS, () -> result.completeExceptionally(new RefusedException(reason)));
+    cell.whenComplete((its, failure) -> limit.cancel());
   }
 }
