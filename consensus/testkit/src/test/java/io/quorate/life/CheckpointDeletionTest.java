@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -114,11 +113,12 @@ class CheckpointDeletionTest {
   }
 
   @Test
-  void a_backup_keeps_a_checkpoint_that_is_deleted_while_it_is_read() {
-    Map<String, ShardSource> shards = new TreeMap<>();
-    for (int i = 0; i < 8; i++) {
-      shards.put("s" + i, ShardSource.of(new byte[2_000_000]));
-    }
+  void a_backup_keeps_a_secured_checkpoint_that_is_deleted_before_its_turn() {
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[4_000_000]));
+    // The backup secures both stores, and then reads this one first.
+    CheckpointStore first = CheckpointStore.open(shop.cluster("n1"), "a");
+    shop.await(CheckpointStore.open(shop.cluster("n2"), "a").ready());
+    shop.await(first.save(1, Map.of(), shards, SaveProgress.NONE));
     CheckpointId old = shop.await(store("n1").save(1, Map.of(), shards, SaveProgress.NONE)).id();
     save(store("n1"), 2);
     shop.run(10);
@@ -133,7 +133,7 @@ class CheckpointDeletionTest {
           }
         });
 
-    assertThat(shop.succeed("backup -").output().length).isGreaterThan(16_000_000);
+    assertThat(shop.succeed("backup -").output().length).isGreaterThan(8_000_000);
     assertThat(deletions).anyMatch(its -> its.isDone() && !its.isCompletedExceptionally());
     shop.run(65);
     assertThat(holdersOf(old)).isEmpty();
