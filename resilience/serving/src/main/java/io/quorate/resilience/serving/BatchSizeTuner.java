@@ -42,6 +42,9 @@ final class BatchSizeTuner {
   /** A single request is measured after this many consecutive reductions of the size. */
   private static final int SHRINKS_IN_A_ROW = 2;
 
+  /** The same for any reductions: a size can settle at a limit whose fixed time is out of date. */
+  private static final int SHRINKS_IN_ALL = 6;
+
   /** The time of a batch under overload, as a multiple of the fixed time. */
   private static final int OVERLOAD_FACTOR = 6;
 
@@ -52,7 +55,7 @@ final class BatchSizeTuner {
   private static final long LEAST_NANOS = 100_000;
 
   private final BatchOptions options;
-  private final BatchGainMeter gain = new BatchGainMeter();
+  private BatchGainMeter gain = new BatchGainMeter();
 
   /** The callers' timeout while the queue is overloaded, and 0 at other times. */
   private final LongSupplier overloadTimeoutNanos;
@@ -86,6 +89,9 @@ final class BatchSizeTuner {
   /** How often the batches have shrunk since they last grew. */
   private int shrinksInARow;
 
+  /** How often the batches have shrunk since the last measurement. */
+  private int shrinksInAll;
+
   /** True if the next batch is a single request, which measures the fixed time. */
   private boolean isMeasuring;
 
@@ -95,6 +101,11 @@ final class BatchSizeTuner {
   BatchSizeTuner(BatchOptions options, LongSupplier overloadTimeoutNanos) {
     this.options = options;
     this.overloadTimeoutNanos = overloadTimeoutNanos;
+  }
+
+  /** Discards the comparisons of the former model. The size adapts by itself. */
+  void modelReplaced() {
+    gain = new BatchGainMeter();
   }
 
   /** The largest number of rows for the next batch, at most {@code most}. */
@@ -108,7 +119,7 @@ final class BatchSizeTuner {
    * @param waiting the number of other requests that could take the place in the batch
    */
   boolean isTooSlowFor(long remainingNanos, int waiting) {
-    double margin = waiting >= (gain.mayJoin() ? rows : 1) ? OVERLOAD_MARGIN : 1;
+    double margin = waiting >= rows ? OVERLOAD_MARGIN : 1;
     return batches >= MIN_BATCHES && remainingNanos <= margin * typicalNanos;
   }
 
@@ -123,6 +134,7 @@ final class BatchSizeTuner {
     if (isMeasuring && requests == 1) {
       // The typical time remains that of full batches, which the next requests will wait for.
       isMeasuring = false;
+      shrinksInAll = 0;
       fixedNanos = (fixedNanos + tookNanos) / 2;
       meanNanos = Math.max(meanNanos, fixedNanos);
       return;
@@ -181,7 +193,10 @@ final class BatchSizeTuner {
       shrunkFromNanos = typicalNanos;
     }
     shrinksInARow++;
-    isMeasuring |= !comparesBatches() && shrinksInARow % SHRINKS_IN_A_ROW == 0;
+    shrinksInAll++;
+    isMeasuring |=
+        !comparesBatches()
+            && (shrinksInARow % SHRINKS_IN_A_ROW == 0 || shrinksInAll >= SHRINKS_IN_ALL);
     rows = Math.max(1, Math.min(rows, 2 * count) * SMALLER);
   }
 

@@ -286,6 +286,7 @@ public final class Batcher<I, O> implements AutoCloseable {
       }
       model = replacement.next;
       maxRows = replacement.rows;
+      size.modelReplaced();
       completions.add(() -> replacement.answer.complete(null));
       return true;
     }

@@ -19,6 +19,7 @@ class BatchGainTest {
   private final ManualTime time = new ManualTime();
   private final Random random = new Random(1);
   private IntToDoubleFunction millisOfRows;
+  private int batches;
 
   private final Batcher<Integer, Integer> batcher =
       Batcher.of(
@@ -27,6 +28,7 @@ class BatchGainTest {
             @Override
             public List<Integer> predict(List<Integer> inputs) {
               int rows = inputs.stream().mapToInt(each -> each).sum();
+              batches++;
               double noise = 0.8 + 0.4 * random.nextDouble();
               time.pass((long) (noise * millisOfRows.applyAsDouble(rows) * ManualTime.MILLI));
               return inputs;
@@ -81,6 +83,62 @@ class BatchGainTest {
 
     assertThat(millisOfRequest(i -> 5)).as("with the change").isLessThan(0.25 * 5);
     assertThat(millisOfRequest(i -> 5)).as("full batches of twelve").isLessThan(0.1 * 5);
+  }
+
+  @Test
+  void the_next_trial_follows_the_time_of_single_requests_and_not_their_number() {
+    BatchGainMeter meter = new BatchGainMeter();
+    for (int i = 0; i < 4; i++) {
+      meter.computed(1, 1, ManualTime.MILLI);
+      meter.computed(40, 40, 60 * ManualTime.MILLI);
+    }
+    meter.computed(1, 1, ManualTime.MILLI);
+    assertThat(meter.mayJoin()).isFalse();
+
+    for (int i = 0; i < 10; i++) {
+      meter.computed(1, 1, 100 * ManualTime.MILLI);
+    }
+
+    assertThat(meter.mayJoin()).isTrue();
+  }
+
+  @Test
+  void a_new_model_does_not_inherit_the_loss_of_the_former_one() {
+    millisOfRows = rows -> rows == 1 ? 100 : 150 * rows;
+    millisOfRequest(i -> 1);
+    batcher.replace(
+        inputs -> {
+          time.pass(2 * ManualTime.MILLI);
+          return inputs;
+        });
+
+    assertThat(millisOfRequest(i -> 1)).isLessThan(0.1);
+  }
+
+  @Test
+  void a_clear_gain_is_not_interrupted_by_single_requests() {
+    millisOfRows = rows -> 200;
+    millisOfRequest(i -> 8);
+    batches = 0;
+    for (int round = 0; round < 3; round++) {
+      millisOfRequest(i -> 8);
+    }
+
+    assertThat(batches).as("full batches of eight").isEqualTo(3 * REQUESTS / 8);
+  }
+
+  @Test
+  void a_pause_in_one_batch_does_not_end_a_small_gain() {
+    BatchGainMeter meter = new BatchGainMeter();
+    for (int i = 0; i < 20; i++) {
+      meter.computed(2, 2, 12 * ManualTime.MILLI);
+      meter.computed(1, 1, 7 * ManualTime.MILLI);
+    }
+
+    meter.computed(2, 2, 200 * ManualTime.MILLI);
+    meter.computed(1, 1, 7 * ManualTime.MILLI);
+
+    assertThat(meter.mayJoin()).isTrue();
   }
 
   @Test
