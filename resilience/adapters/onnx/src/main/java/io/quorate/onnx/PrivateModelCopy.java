@@ -14,10 +14,13 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.UserPrincipal;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -42,6 +45,8 @@ final class PrivateModelCopy implements AutoCloseable {
 
   /** A process must not open its own lock again: closing that file would release the lock. */
   private static final String PROCESS = Long.toHexString(RealTime.seed());
+
+  private static final String OWN_PREFIX = PREFIX + KERNEL + "-" + PROCESS + "-";
 
   /** Empty until it is locked. It sorts before {@link #FILES}, and so is deleted after them. */
   private static final String LOCK = "lock";
@@ -72,11 +77,9 @@ final class PrivateModelCopy implements AutoCloseable {
     Path source = model.toAbsolutePath().getParent();
     Path parent = placeFor(ModelOutline.totalBytes(model), temporary, source);
     PrivateModelCopy copy =
-        new PrivateModelCopy(
-            Files.createTempDirectory(parent, PREFIX + KERNEL + "-" + PROCESS + "-"), model);
+        new PrivateModelCopy(Files.createTempDirectory(parent, OWN_PREFIX), model);
     try {
       copy.lock();
-      copy.deleteLeftovers();
       Path folder = Files.createDirectory(copy.model.getParent());
       Files.copy(model, copy.model);
       for (String name : weightFiles) {
@@ -101,9 +104,12 @@ final class PrivateModelCopy implements AutoCloseable {
   }
 
   /**
-   * A copy in a file system in memory would stay there beside the weights that the runtime packs.
+   * Chooses the place of a copy, after deleting the leftovers that may take its room. A copy in a
+   * file system in memory would stay there beside the weights that the runtime packs.
    */
   static Path placeFor(long bytes, Path temporary, Path source) throws IOException {
+    deleteLeftovers(temporary);
+    deleteLeftovers(source);
     boolean fitsTemporary = fits(bytes, temporary);
     if (fitsTemporary && !isInMemory(temporary)) {
       return temporary;
@@ -162,21 +168,32 @@ final class PrivateModelCopy implements AutoCloseable {
   }
 
   /** Deletes the copies of this user's processes that were killed while they loaded. */
-  private void deleteLeftovers() {
-    try (DirectoryStream<Path> copies =
-        Files.newDirectoryStream(folder.getParent(), PREFIX + "*")) {
-      for (Path copy : copies) {
-        deleteIfLeftover(copy);
+  private static void deleteLeftovers(Path parent) {
+    try (DirectoryStream<Path> copies = Files.newDirectoryStream(parent, PREFIX + "*")) {
+      List<Path> found = new ArrayList<>();
+      copies.forEach(found::add);
+      if (!found.isEmpty()) {
+        UserPrincipal user = ownerOfNewFiles(parent);
+        found.forEach(copy -> deleteIfLeftover(copy, user));
       }
     } catch (IOException | DirectoryIteratorException e) {
-      log.debug("old copies of weights not listed folder={}", folder.getParent(), e);
+      log.debug("old copies of weights not examined folder={}", parent, e);
     }
   }
 
-  private void deleteIfLeftover(Path copy) {
+  /** The user of a container may have no name to look up. An empty file fits on a full disk. */
+  private static UserPrincipal ownerOfNewFiles(Path parent) throws IOException {
+    Path probe = Files.createTempFile(parent, OWN_PREFIX, "");
     try {
-      if (Files.getOwner(copy, LinkOption.NOFOLLOW_LINKS).equals(Files.getOwner(folder))
-          && isLeftover(copy)) {
+      return Files.getOwner(probe);
+    } finally {
+      Files.delete(probe);
+    }
+  }
+
+  private static void deleteIfLeftover(Path copy, UserPrincipal user) {
+    try {
+      if (Files.getOwner(copy, LinkOption.NOFOLLOW_LINKS).equals(user) && isLeftover(copy)) {
         delete(copy);
       }
     } catch (IOException | UncheckedIOException e) {
@@ -187,7 +204,7 @@ final class PrivateModelCopy implements AutoCloseable {
   private static boolean isLeftover(Path copy) throws IOException {
     String name = copy.getFileName().toString();
     Path file = copy.resolve(LOCK);
-    if (name.startsWith(PREFIX + KERNEL + "-" + PROCESS + "-")) {
+    if (name.startsWith(OWN_PREFIX)) {
       return false;
     } else if (!name.startsWith(PREFIX + KERNEL + "-") || file.toFile().length() == 0) {
       return isAbandoned(copy);

@@ -176,6 +176,20 @@ class ChangingFilesTest {
   }
 
   @Test
+  void leftovers_are_deleted_before_the_check_for_room() throws IOException {
+    for (Path parent : List.of(temporary, folder)) {
+      Path leftover = Files.createDirectory(parent.resolve(".quorate-weights-other-abc-1"));
+      assertThat(leftover.toFile().setLastModified(1_000)).isTrue();
+    }
+
+    assertThatIOException()
+        .isThrownBy(() -> PrivateModelCopy.placeFor(Long.MAX_VALUE, temporary, folder));
+
+    assertThat(temporary).isEmptyDirectory();
+    assertThat(folder).isEmptyDirectory();
+  }
+
+  @Test
   void a_lack_of_room_is_refused_with_its_remedies() {
     assertThatIOException()
         .isThrownBy(() -> PrivateModelCopy.placeFor(Long.MAX_VALUE, temporary, folder))
