@@ -39,8 +39,6 @@ record NonFiniteCount(Map<String, Count> outputs) {
   /** The elements of one output. */
   static final class Count {
     private final long[] shape;
-    private final FieldNumberScanner fields =
-        new FieldNumberScanner(part -> addAll(part, MAX_DEPTH));
     private long elements;
     private long finite;
     private long nans;
@@ -86,12 +84,7 @@ record NonFiniteCount(Map<String, Count> outputs) {
       } else if (value instanceof Tensor tensor) {
         addTensor(tensor);
       } else if (depth < MAX_DEPTH) {
-        Optional<Collection<?>> parts = partsOf(value);
-        if (parts.isPresent()) {
-          parts.get().forEach(part -> addAll(part, depth + 1));
-        } else if (value != null) {
-          fields.scan(value, MAX_DEPTH - depth);
-        }
+        partsOf(value).forEach(part -> addAll(part, depth + 1));
       }
       return this;
     }
@@ -108,21 +101,19 @@ record NonFiniteCount(Map<String, Count> outputs) {
       }
     }
 
-    /** Empty unless {@code value} is a container, all of whose parts belong to the answer. */
-    private static Optional<Collection<?>> partsOf(Object value) {
+    private static Collection<?> partsOf(Object value) {
       if (value instanceof Collection<?> parts) {
-        return Optional.of(parts);
+        return parts;
       } else if (value instanceof Map<?, ?> map) {
-        return Optional.of(map.values());
+        return map.values();
       } else if (value instanceof Tensors tensors) {
-        return Optional.of(tensors.byName().values());
+        return tensors.byName().values();
       } else if (value instanceof Optional<?> optional) {
-        return Optional.of(optional.stream().toList());
+        return optional.stream().toList();
       } else if (value instanceof Record) {
-        return Optional.of(
-            ACCESSORS.get(value.getClass()).stream().map(part -> read(part, value)).toList());
+        return ACCESSORS.get(value.getClass()).stream().map(part -> read(part, value)).toList();
       }
-      return value instanceof Object[] parts ? Optional.of(Arrays.asList(parts)) : Optional.empty();
+      return Arrays.asList(value instanceof Object[] parts ? parts : new Object[0]);
     }
 
     private static Object read(Method accessor, Object owner) {
@@ -135,8 +126,8 @@ record NonFiniteCount(Map<String, Count> outputs) {
   }
 
   /**
-   * Scans tensors and numbers, also in arrays, collections, maps, optionals, records and fields.
-   * Takes linear time.
+   * Scans tensors and numbers, also in arrays, collections, maps, optionals and records. In an
+   * answer of another class, each field of numbers is an output. Takes linear time.
    */
   static NonFiniteCount of(Object answer) {
     Map<String, Count> outputs = new TreeMap<>();
@@ -147,7 +138,12 @@ record NonFiniteCount(Map<String, Count> outputs) {
               (name, tensor) ->
                   outputs.put("output " + name, new Count(tensor.shape()).addAll(tensor, 0)));
     } else {
-      outputs.put("answer", new Count().addAll(answer, 0));
+      Count whole = new Count().addAll(answer, 0);
+      outputs.put("answer", whole);
+      if (whole.elements == 0 && answer != null && !(answer instanceof Enum<?>)) {
+        AnswerFieldReader.numbersOf(answer)
+            .forEach((name, value) -> outputs.put("field " + name, new Count().addAll(value, 0)));
+      }
     }
     return new NonFiniteCount(outputs);
   }

@@ -83,7 +83,7 @@ final class TrialCall<T> {
     private void scan(T value) {
       try {
         nonFinite = NonFiniteCount.of(value);
-      } catch (RuntimeException e) {
+      } catch (Throwable e) { // The leg must complete, whatever the code of an answer throws.
         log.debug("answer not searched for NaN, since a part of it cannot be read", e);
       }
     }

@@ -8,11 +8,12 @@ import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.time.Duration;
 import java.util.AbstractList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Function;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -79,62 +80,95 @@ class NonFiniteAnswersTest {
   }
 
   private static class Answer {
-    private final Object value;
+    double score = 0.7;
+  }
 
-    Answer(Object value) {
-      this.value = value;
+  private static final class Ranking extends Answer {
+    float[] scores = {1, 2};
+    Double latency = 3.0;
+    Object state;
+
+    static Ranking with(Consumer<Ranking> change) {
+      Ranking ranking = new Ranking();
+      change.accept(ranking);
+      return ranking;
     }
 
     @Override
     public String toString() {
-      return String.valueOf(value);
-    }
-  }
-
-  private static final class Ranking extends Answer {
-    Ranking(Object value) {
-      super(value);
+      return List.of(score, Arrays.toString(scores), String.valueOf(latency), state != null)
+          .toString();
     }
   }
 
   @Test
   void numbers_are_found_in_the_fields_of_other_classes() {
-    for (Function<Float, Object> answer :
-        List.<Function<Float, Object>>of(
-            Ranking::new,
-            x -> List.of(new Ranking(new float[] {1, x})),
-            x -> new Ranking(List.of(new Answer(x))),
-            x -> new Ranking(Map.of("a", new Scored("a", x))),
-            x -> new Ranking(Optional.of(output("y", x))))) {
-      assertThat(loses(answer.apply(NaN), answer.apply(1f))).isTrue();
-      assertThat(loses(answer.apply(NaN), answer.apply(NaN))).isFalse();
-      assertThat(loses(answer.apply(2f), answer.apply(1f))).isFalse();
+    for (Ranking bad :
+        List.of(
+            Ranking.with(each -> each.score = NaN),
+            Ranking.with(each -> each.latency = Double.POSITIVE_INFINITY),
+            Ranking.with(each -> each.scores = new float[] {NaN, NaN, NaN}))) {
+      assertThat(loses(bad, new Ranking())).isTrue();
+      assertThat(loses(bad, bad)).isFalse();
     }
+    assertThat(loses(Ranking.with(each -> each.latency = null), new Ranking())).isFalse();
   }
 
   @Test
-  void a_field_is_scanned_without_calls_of_its_code_and_only_in_part_if_it_is_huge() {
-    List<Float> lazy =
-        new AbstractList<>() {
-          @Override
-          public Float get(int index) {
-            throw new AssertionError("loaded");
-          }
+  void state_that_an_answer_refers_to_does_not_count_against_it() {
+    Ranking unset = Ranking.with(each -> each.score = NaN);
 
-          @Override
-          public int size() {
-            throw new AssertionError("loaded");
-          }
-        };
-    List<Float> row = Collections.nCopies(Integer.MAX_VALUE, NaN);
+    assertThat(loses(Ranking.with(each -> each.state = unset), new Ranking())).isFalse();
+    assertThat(loses(Ranking.with(each -> each.scores[0] = NaN), new Ranking())).isFalse();
+  }
 
-    assertThat(NonFiniteCount.of(new Ranking(lazy)).hasNan()).isFalse();
-    assertThat(NonFiniteCount.of(new Ranking(Collections.nCopies(row.size(), row))).hasNan())
+  @Test
+  void other_objects_do_not_hide_a_record_of_nans() {
+    record Prediction(float[] scores, Ranking vocabulary) {}
+    Ranking grown = Ranking.with(each -> each.scores = new float[3]);
+
+    assertThat(
+            loses(
+                new Prediction(new float[] {NaN}, grown),
+                new Prediction(new float[] {1}, new Ranking())))
         .isTrue();
   }
 
-  private static ScoredNode serving(IntFunction<float[]> stable, IntFunction<float[]> next) {
-    ScoredNode node = new ScoredNode(Map.of("1", stable, "2", next));
+  /** Throws as a list does that needs a library which is not deployed. */
+  private static List<Float> unreadableList() {
+    return new AbstractList<>() {
+      @Override
+      public Float get(int index) {
+        throw new NoClassDefFoundError("Chart");
+      }
+
+      @Override
+      public int size() {
+        return 1;
+      }
+    };
+  }
+
+  @Test
+  void a_lazy_list_in_a_field_is_not_read() {
+    Ranking lazy =
+        Ranking.with(each -> each.state = Collections.unmodifiableList(unreadableList()));
+
+    assertThat(NonFiniteCount.of(lazy).hasNan()).isFalse();
+  }
+
+  @Test
+  @Tag("slow")
+  void an_answer_that_cannot_be_searched_reaches_its_caller() {
+    try (ScoredNode<List<Float>> node = serving(x -> unreadableList(), x -> unreadableList())) {
+      node.await(node.registry().release(ScoredNode.MODEL, "2"));
+
+      assertThat(node.answers.stream().map(ModelRegistry.Answer::version)).contains("2");
+    }
+  }
+
+  private static <T> ScoredNode<T> serving(IntFunction<T> stable, IntFunction<T> next) {
+    ScoredNode<T> node = new ScoredNode<>(Map.of("1", stable, "2", next));
     node.await(node.registry().release(ScoredNode.MODEL, "1"));
     node.traffic();
     return node;
@@ -143,7 +177,7 @@ class NonFiniteAnswersTest {
   @Test
   @Tag("slow")
   void a_version_of_nans_is_rolled_back_before_it_has_users_even_without_steps() {
-    try (ScoredNode node = serving(x -> new float[] {x}, x -> new float[] {NaN})) {
+    try (ScoredNode<float[]> node = serving(x -> new float[] {x}, x -> new float[] {NaN})) {
       ReleaseOptions atOnce = ReleaseOptions.defaults().withSteps();
 
       assertThat(node.failureOf(node.registry().release(ScoredNode.MODEL, "2", atOnce)))
@@ -157,7 +191,7 @@ class NonFiniteAnswersTest {
   @Tag("slow")
   void the_stable_version_replaces_a_nan_that_begins_during_the_probation() {
     boolean[] isBroken = {false};
-    try (ScoredNode node =
+    try (ScoredNode<float[]> node =
         serving(x -> new float[] {x}, x -> new float[] {isBroken[0] ? NaN : x})) {
       node.await(node.registry().release(ScoredNode.MODEL, "2"));
       isBroken[0] = true;
@@ -179,7 +213,7 @@ class NonFiniteAnswersTest {
                 x -> new float[] {x % 9 == 0 ? NaN : 1}, x -> new float[] {x % 9 == 0 ? NaN : 2}),
             List.of(x -> new float[] {NaN}, x -> new float[] {x}));
     for (List<IntFunction<float[]>> pair : versions) {
-      try (ScoredNode node = serving(pair.get(0), pair.get(1))) {
+      try (ScoredNode<float[]> node = serving(pair.get(0), pair.get(1))) {
         node.await(node.registry().release(ScoredNode.MODEL, "2"));
         node.sim.run(Duration.ofSeconds(10));
 

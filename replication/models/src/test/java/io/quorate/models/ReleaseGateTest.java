@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 class ReleaseGateTest {
   private static final ReleaseOptions AT_ONCE = ReleaseOptions.defaults().withSteps();
 
-  private final ScoredNode node =
-      new ScoredNode(
+  private final ScoredNode<float[]> node =
+      new ScoredNode<>(
           Map.of(
               "good", x -> new float[] {0.85f},
               "equal", x -> new float[] {0.845f},

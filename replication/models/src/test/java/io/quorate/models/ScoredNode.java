@@ -17,18 +17,20 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 
-/** A simulated cluster of one node, with published versions that answer numbers. */
-final class ScoredNode implements AutoCloseable {
+/**
+ * A simulated cluster of one node, with published versions that answer a number with a {@code T}.
+ */
+final class ScoredNode<T> implements AutoCloseable {
   static final String MODEL = "ranker";
 
   final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
-  final List<ModelRegistry.Answer<float[]>> answers = new ArrayList<>();
-  private final SimNode<ModelRegistry<Integer, float[]>> node;
+  final List<ModelRegistry.Answer<T>> answers = new ArrayList<>();
+  private final SimNode<ModelRegistry<Integer, T>> node;
   private int calls;
 
-  ScoredNode(Map<String, IntFunction<float[]>> versions) {
+  ScoredNode(Map<String, IntFunction<T>> versions) {
     String self = "a=" + SimNode.addressOf(NodeId.of("a"));
-    ModelRegistry.Loader<Integer, float[]> loader =
+    ModelRegistry.Loader<Integer, T> loader =
         files -> inputs -> inputs.stream().map(versions.get(files.version())::apply).toList();
     node =
         sim.node(
@@ -42,7 +44,7 @@ final class ScoredNode implements AutoCloseable {
     }
   }
 
-  ModelRegistry<Integer, float[]> registry() {
+  ModelRegistry<Integer, T> registry() {
     return node.service();
   }
 
