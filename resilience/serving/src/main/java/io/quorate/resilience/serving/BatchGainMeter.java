@@ -45,6 +45,7 @@ final class BatchGainMeter {
   /** The time for single requests that remains until the next trial of a joined batch. */
   private double untilTrialNanos;
 
+  private int mostJoinedRows;
   private boolean wasJoined;
   private int lastRows;
   private double lastRowNanos;
@@ -55,6 +56,11 @@ final class BatchGainMeter {
   /** Records a batch of {@code requests} with {@code rows} in all. */
   void computed(int requests, int rows, long tookNanos) {
     boolean isJoined = requests > 1;
+    if (isJoined && rows > mostJoinedRows) {
+      // A runtime may allocate or compile for a larger batch, so its first time is no sample.
+      mostJoinedRows = rows;
+      return;
+    }
     double batchNanos = tookNanos + OVERHEAD_NANOS;
     double rowNanos = batchNanos / rows;
     // A bulk request says nothing about joining smaller ones.

@@ -88,7 +88,7 @@ class BatchGainTest {
   @Test
   void the_next_trial_follows_the_time_of_single_requests_and_not_their_number() {
     BatchGainMeter meter = new BatchGainMeter();
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < 5; i++) {
       meter.computed(1, 1, ManualTime.MILLI);
       meter.computed(40, 40, 60 * ManualTime.MILLI);
     }
@@ -137,6 +137,17 @@ class BatchGainTest {
 
     meter.computed(2, 2, 200 * ManualTime.MILLI);
     meter.computed(1, 1, 7 * ManualTime.MILLI);
+
+    assertThat(meter.mayJoin()).isTrue();
+  }
+
+  @Test
+  void the_first_batch_of_each_larger_size_may_be_slow() {
+    BatchGainMeter meter = new BatchGainMeter();
+    for (int rows = 2; rows < 10; rows++) {
+      meter.computed(rows, rows, 200 * ManualTime.MILLI);
+      meter.computed(1, 1, 10 * ManualTime.MILLI);
+    }
 
     assertThat(meter.mayJoin()).isTrue();
   }
