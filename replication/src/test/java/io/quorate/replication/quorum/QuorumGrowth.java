@@ -151,11 +151,15 @@ public final class QuorumGrowth {
     }
   }
 
+  /** The serial collector leaves some garbage in three of four full collections. */
   private static long usedBytes() {
-    for (int i = 0; i < 3; i++) {
+    long least = Long.MAX_VALUE;
+    for (int i = 0; i < 4; i++) {
       System.gc();
+      Runtime runtime = Runtime.getRuntime();
+      least = Math.min(least, runtime.totalMemory() - runtime.freeMemory());
     }
-    return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
+    return least;
   }
 
   private static long cpuSeconds() {
