@@ -494,6 +494,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
    */
   public CompletableFuture<Void> label(String name, String value) {
     Text.requireName("label", name);
+    Text.requireWellFormed("value", value);
     if (value.length() > MAX_LABEL_LENGTH) {
       throw new IllegalArgumentException(
           "value must have at most " + MAX_LABEL_LENGTH + " characters, had " + value.length());
