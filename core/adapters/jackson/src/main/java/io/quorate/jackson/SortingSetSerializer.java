@@ -60,6 +60,10 @@ final class SortingSetSerializer extends ValueSerializer<Collection<?>> {
     if (!(values instanceof Set<?>)) {
       return values;
     }
+    if (values.size() < 2) {
+      // Sorting writes each element once more, which would double the work at each level.
+      return new LinkedHashSet<>(values);
+    }
     List<Map.Entry<String, Object>> texts = new ArrayList<>();
     for (Object value : values) {
       StringWriter text = new StringWriter();
