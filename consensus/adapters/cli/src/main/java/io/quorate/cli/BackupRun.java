@@ -35,6 +35,9 @@ import java.util.concurrent.CompletableFuture;
  *   <li>Hold the checkpoints that were added meanwhile, and the tables that they name.
  *   <li>Read the messages, and then all other secured data.
  * </ol>
+ *
+ * <p>Overwritten values and deleted messages stay on the nodes until the backup has read them. The
+ * application may open or close a store meanwhile, unless that store needs its code.
  */
 final class BackupRun implements AutoCloseable {
   private static final Duration PROGRESS = Duration.ofSeconds(10);

@@ -15,7 +15,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Creates the stores of an archive that the application has never opened in this cluster. */
+/**
+ * Creates the stores of an archive that the application has never opened in this cluster.
+ *
+ * <p>The application must open a store itself if the archive lacks the store's options, or if the
+ * cluster has recorded other options. Created stores stay if the restore fails later.
+ */
 final class MissingStoreCreator {
   private static final int MAX_OPENING_SECONDS = 120;
 

@@ -17,7 +17,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Checks an archive and its target, then writes its contents to a running cluster. */
+/**
+ * Checks an archive and its target, then writes its contents to a running cluster.
+ *
+ * <p>Versions are log indexes, so a new cluster first commits empty entries up to the archive's
+ * index, unless the operator resets the versions.
+ */
 @Command(name = "restore", description = "Check an archive, and write it to a running cluster.")
 final class RestoreCommand extends CliCommand.Planned {
   @Parameters(paramLabel = "FILE", description = "The archive, or - for the standard input.")

@@ -14,7 +14,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
-/** Writes a checked archive to its targets. */
+/**
+ * Writes a checked archive to its targets.
+ *
+ * <p>Each state machine restores at the same index on all replicas, and its log time continues from
+ * the archive. A replacement writes the archive's keys and checkpoints first and deletes the others
+ * last, but begins by emptying topics and parameter tables. Without a replacement, a member of an
+ * eventual store that is down or has a full disk is logged, and gets the keys by repair.
+ */
 final class RestoreRun {
   /**
    * Stores without a leader order writes by wall clocks. A write within this time could lose to a
