@@ -39,6 +39,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A maintained store has its keys on disk. About a minute after its last write, the heap keeps
  * only its filters, block indexes, Merkle trees and the ends of its logs.
+ *
+ * <p>When the application opens a maintained store, even with other options, the node reads the
+ * files again.
  */
 final class StoreMaintainer {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);

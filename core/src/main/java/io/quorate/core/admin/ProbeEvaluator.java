@@ -19,6 +19,10 @@ import java.util.function.Function;
 /**
  * Collects the reports for a node's probes, and evaluates them with {@link HealthEvaluator}. Each
  * probe completes with the reason for its failure, if it fails. Thread-safe.
+ *
+ * <p>After a start, readiness waits for up to a minute for maintained stores. The first readiness
+ * probe after a long pause waits for a linearizable read. A node may stop only if the remaining
+ * voters reach each other, and a learner only while its group has a majority.
  */
 final class ProbeEvaluator {
   private static final String EXCLUDE = "exclude=";

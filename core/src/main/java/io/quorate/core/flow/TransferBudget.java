@@ -22,6 +22,8 @@ import java.util.function.LongSupplier;
  *   // later: lane.answered(number, bytes) or lane.lost(number)
  * }
  * }</pre>
+ *
+ * <p>A transfer accelerates for a few seconds, and resumes after a short outage.
  */
 public final class TransferBudget {
   private static final int MIN_BYTES = LaneLimit.MIN_BYTES;

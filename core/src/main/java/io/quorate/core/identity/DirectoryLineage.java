@@ -15,6 +15,9 @@ import java.util.List;
  * | for each location, the present one last: int64 location | varint millis
  * </pre>
  *
+ * <p>A copy that is given to {@code quorate recover} also stays apart from its original cluster,
+ * except for the snapshot of a volume at a location of its original.
+ *
  * @param origin the time of the first run, which tells a new directory from its predecessor
  */
 record DirectoryLineage(long origin, List<Run> runs) {

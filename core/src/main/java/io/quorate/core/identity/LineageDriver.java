@@ -30,6 +30,10 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * int8 version 1 | own lineage | varint count | text absent node, lineage
  * </pre>
+ *
+ * <p>When an original returns, its peers disconnect a copy at another location within a third of
+ * the transport's idle timeout, and refuse it from then on. The original catches up before it votes
+ * again.
  */
 public final class LineageDriver implements Handler {
   private static final Logger log = LoggerFactory.getLogger(Identity.class);
