@@ -16,7 +16,12 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Elects, trains, publishes and serves in three regions while things break; keeps the score. */
+/**
+ * Elects, trains, publishes and serves in three regions while things break; keeps the score.
+ *
+ * <p>The training cluster has five nodes in one region. After the first release, a job on two
+ * serving nodes continues the training.
+ */
 @Command(
     name = "platform",
     description = "Trains and serves a model in three regions while things break.",

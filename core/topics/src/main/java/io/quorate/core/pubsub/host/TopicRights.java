@@ -9,7 +9,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** The rights that commands of a broker need. See also {@link ClientSessionAuthorizer}. */
+/**
+ * The rights that commands of a broker need. See also {@link ClientSessionAuthorizer}.
+ *
+ * <p>Once a worker that may consume has subscribed to a group, the group's readers no longer affect
+ * the topic or the group's position.
+ */
 public final class TopicRights {
   private TopicRights() {}
 
