@@ -43,6 +43,9 @@ import tools.jackson.databind.module.SimpleModule;
  *
  * <p>Each value is read back when it is written. A value that would change is refused with an
  * {@link IllegalArgumentException} that names the type and the field.
+ *
+ * <p>Keeping unknown fields costs one more read if the store has not just read the replaced
+ * version, or if the value exceeds 16 KiB.
  */
 public final class JsonCodec<T> implements EvolvingCodec<T> {
   private final String typeName;

@@ -64,6 +64,11 @@ import org.slf4j.LoggerFactory;
  * <p>A published message fails at most the producer's {@code delivery.timeout.ms} after the
  * producer has taken it, even if the bus is closed in between. {@link #close} passes all published
  * messages to the producer, for up to {@link KafkaBusOptions#timeout}.
+ *
+ * <p>Retry delays grow while a subscriber only fails, but a success does not end them early. A
+ * partition without a leader delays no other partition: subscribers skip it, and {@code topics}
+ * reports it as empty. Before too many messages are pending, publishing slows its caller down by up
+ * to 10 ms, but never an event loop of the node or of Netty.
  */
 public final class KafkaBus implements MessageBus {
   private static final Logger log = LoggerFactory.getLogger(KafkaBus.class);

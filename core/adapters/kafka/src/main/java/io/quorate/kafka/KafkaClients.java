@@ -15,6 +15,10 @@ import org.slf4j.LoggerFactory;
  * The clients of a {@link KafkaBus}. The application builds these, with its addresses, encryption
  * and logins.
  *
+ * <p>The consumers that read the options topic and find start positions have {@code
+ * auto.offset.reset=earliest}, and {@code fetch.max.wait.ms=20} so that they do not wait for {@code
+ * fetch.min.bytes}.
+ *
  * @param admin closed by the application, after the bus
  * @param producer closed by the application, after the bus. With {@code acks=all}, Kafka's default,
  *     acknowledged messages survive the loss of a broker

@@ -18,6 +18,8 @@ import org.springframework.util.ClassUtils;
  * The topics declared in {@code quorate.topics}, for publishers. They have the same codecs as the
  * methods with {@link TopicListener}. The topics exist once the application is ready. Thread-safe.
  *
+ * <p>An application that declares no topics starts none.
+ *
  * @since 0.4.0
  */
 public final class QuorateTopics {

@@ -2,7 +2,11 @@ package io.quorate.core.codec.evolution;
 
 import io.quorate.core.codec.Codec;
 
-/** A codec that can read values with fields that its type does not have. */
+/**
+ * A codec that can read values with fields that its type does not have.
+ *
+ * <p>To detect a changed key type, a store examines a sample of its keys, and follows the majority.
+ */
 public interface EvolvingCodec<T> extends Codec<T> {
   /**
    * Returns {@code next} with the unknown fields of {@code former}, which it replaces.

@@ -52,6 +52,9 @@ import software.amazon.awssdk.services.s3.model.S3Response;
  * <p>The caller builds and closes the client, and configures its retries, time-outs, encryption and
  * credentials. The bucket must support conditional writes, as AWS does. Shards without a manifest
  * are deleted after two days. Thread-safe.
+ *
+ * <p>An upload resumes at the first missing piece, and counts as archived once its manifest was
+ * read back intact. Until the bucket has answered once, a save takes its id from the clock.
  */
 public final class S3Archive implements CheckpointArchive {
   private static final int PIECE_BYTES = 32 << 20;

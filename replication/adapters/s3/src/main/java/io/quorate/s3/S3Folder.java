@@ -34,6 +34,9 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  *
  * <p>A range whose body is cut short is requested up to three times. A Parquet footer usually takes
  * one request. The heap holds at most one range for each reading thread.
+ *
+ * <p>Workers do not share their caches: if a table has fewer row groups than the workers read at
+ * once, several workers fetch the same row group.
  */
 public final class S3Folder implements DataFolder {
   private static final Logger log = LoggerFactory.getLogger(S3Folder.class);

@@ -31,6 +31,9 @@ import javax.net.ssl.SSLContext;
  *
  * <p>The server does not authenticate clients.
  *
+ * <p>The health service's {@code Watch} sends a change within a second, and ends when the server
+ * closes.
+ *
  * @since 0.2.0
  */
 public final class GrpcServer implements AutoCloseable {

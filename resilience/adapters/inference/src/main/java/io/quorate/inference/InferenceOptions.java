@@ -11,6 +11,10 @@ import javax.net.ssl.SSLContext;
 /**
  * The options of an {@link InferenceServer}.
  *
+ * <p>Among the tensors in memory, a text counts as 64 bytes. A text in JSON briefly takes up to six
+ * times its size; if the heap has no room for that, the status is 413. Slow clients hold no thread,
+ * and their connections close up to a quarter later than {@code clientTimeout}.
+ *
  * @param address the address to listen on; port 0 takes a free port
  * @param tls the server's key and certificate; empty for plain HTTP
  * @param maxRequestBytes the limit for a body, for the body after decompression, and for its

@@ -35,6 +35,9 @@ import org.slf4j.LoggerFactory;
  * Thread-safe. Its threads keep the JVM alive until it is closed. The caller closes the models.
  *
  * <p>The server does not authenticate clients.
+ *
+ * <p>The metrics of a closed version disappear five minutes after its last request. A warning has
+ * the exception of a failed model, at most every 10 s.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // the end of the event loops completes ended
 public final class InferenceServer implements AutoCloseable {

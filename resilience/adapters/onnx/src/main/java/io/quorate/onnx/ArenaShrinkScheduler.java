@@ -8,6 +8,8 @@ import java.util.function.LongSupplier;
  * Decides when a session returns its working memory. The runtime does not report that memory, so
  * the size of an input stands for it. Steady traffic keeps the memory. An unusually large run
  * returns it at once, and so does a period without a run of half the largest size. Thread-safe.
+ *
+ * <p>New batches may wait for up to 1 s while the memory is returned.
  */
 final class ArenaShrinkScheduler {
   static final long KEEP_NANOS = 5_000_000_000L;

@@ -21,6 +21,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Needs Linux; the growth is 0 elsewhere. Loads take turns, so that they do not count each
  * other's memory. Native allocations of other threads are included.
+ *
+ * <p>So is the growth of a heap without compressed pointers, as with ZGC. A load waits for its turn
+ * for up to 10 s.
  */
 final class NativeMemoryMeter implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);

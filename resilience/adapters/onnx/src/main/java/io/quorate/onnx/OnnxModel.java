@@ -45,6 +45,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>An output that maps classes to probabilities, scikit-learn's ZipMap, becomes a matrix with one
  * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.
+ *
+ * <p>For each model that relies on {@link #withIndependentRows}, the log names the operator that
+ * ended the proof. A request of more than 1,024 rows is never joined with others.
  */
 public final class OnnxModel implements Model<Tensors, Tensors> {
   private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);

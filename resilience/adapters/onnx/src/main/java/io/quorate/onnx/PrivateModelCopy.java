@@ -33,6 +33,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A copy holds a file lock, so that other processes can tell it from that of a killed process.
  * Process ids and host names cannot: containers that share a folder may have the same ones.
+ *
+ * <p>A later load deletes the copy of a killed process, and after a day that of another machine.
  */
 final class PrivateModelCopy implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);

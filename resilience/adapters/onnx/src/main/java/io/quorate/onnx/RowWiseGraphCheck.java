@@ -17,6 +17,8 @@ import java.util.Set;
  * <p>The proof derives a {@link SymbolicTensor} for each value. An operator must keep the axis of
  * the rows exactly once, and may use the number of rows only as a size. An operator without a rule
  * ends the proof, and so does one with a subgraph.
+ *
+ * <p>An operator must neither select nor combine along the axis of the rows.
  */
 final class RowWiseGraphCheck {
   private static final Set<String> ELEMENT_WISE =
