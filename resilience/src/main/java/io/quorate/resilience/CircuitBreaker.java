@@ -37,6 +37,8 @@ import org.slf4j.LoggerFactory;
  *       alike, so here a failure reported twice is counted twice; {@link Guard} reports once.)
  * </ul>
  *
+ * <p>A failure costs a compare-and-set, and a transition allocates one object.
+ *
  * @see <a href="https://martinfowler.com/bliki/CircuitBreaker.html">Circuit Breaker</a>
  */
 public final class CircuitBreaker implements Measured {

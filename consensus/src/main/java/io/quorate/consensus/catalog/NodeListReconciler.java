@@ -28,6 +28,10 @@ import java.util.stream.Stream;
  * <p>A replacement has two rounds. The successor joins first, since components may use each other
  * on the predecessor. A dead predecessor leaves at once, because a component that has lost it
  * already could not add it again.
+ *
+ * <p>A leader that is leaving, or is outside a group that it has to change, first transfers its
+ * leadership. A running node that is replaced leaves only while its successor runs. If a backup
+ * restores another membership, the leader replaces it with the present members.
  */
 public final class NodeListReconciler {
   /** The name of the list's own group among the components; users cannot choose it. */

@@ -26,6 +26,8 @@ import org.slf4j.LoggerFactory;
  * Ends the transactions in one shard whose callers have died. Each replica notes the locks and the
  * commits that it applies, and the leader resolves those that stay for too long. Without locks or
  * commits, the sweeper has no timer and sends nothing.
+ *
+ * <p>A snapshot on disk lists its locks, so a replica need not search its files.
  */
 final class LockSweeper implements InternalKeyCodec {
   private static final Logger log = LoggerFactory.getLogger(LockSweeper.class);

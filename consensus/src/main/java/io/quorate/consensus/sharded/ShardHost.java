@@ -33,6 +33,10 @@ import org.slf4j.LoggerFactory;
  * each Raft group is the actual state. This node opens the replicas that it should have, the leader
  * of each shard changes the members of its group, and a replica that is in neither the layout nor
  * the group is deleted. So a move continues after the failure of any node. Owned by the loop.
+ *
+ * <p>No move begins while the layout cannot be read, and a leader that has lost access to the
+ * layout transfers its leadership. A node that reads an older layout than it knows writes its own
+ * back. If no owner has a shard yet, a client asks all other nodes, even recently removed ones.
  */
 final class ShardHost implements AgreedLayout.Follower {
   private static final Logger log = LoggerFactory.getLogger(ShardHost.class);

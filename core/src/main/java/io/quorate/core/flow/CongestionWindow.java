@@ -30,6 +30,9 @@ import io.quorate.core.MemoryBudget;
  *   // later, exactly one of: window.answered(piece, now), window.lost(piece)
  * }
  * }</pre>
+ *
+ * <p>A window of few pieces also allows for the delay of TCP's pacing, or it would never show TCP a
+ * higher rate.
  */
 public final class CongestionWindow {
   /** The smallest limit: 1.3 ms of a link of 100 Mbit/s. */

@@ -34,6 +34,9 @@ import org.slf4j.LoggerFactory;
  * <p>When an original returns, its peers disconnect a copy at another location within a third of
  * the transport's idle timeout, and refuse it from then on. The original catches up before it votes
  * again.
+ *
+ * <p>If an application adds its own storage to {@code Environment.real}, the peers may disconnect a
+ * copy only after some seconds.
  */
 public final class LineageDriver implements Handler {
   private static final Logger log = LoggerFactory.getLogger(Identity.class);

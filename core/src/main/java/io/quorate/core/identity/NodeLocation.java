@@ -10,7 +10,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Describes where a data directory runs, in terms that a snapshot of its volume does not copy. */
+/**
+ * Describes where a data directory runs, in terms that a snapshot of its volume does not copy.
+ *
+ * <p>On an application's own environment, the location comes from {@code Transport.advertised} and
+ * {@code Storage.locate}. Simulated nodes keep no lineage.
+ */
 public final class NodeLocation {
   /** The JDK's way to the host name may wait for DNS. */
   private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");

@@ -19,6 +19,11 @@ import java.util.function.BiConsumer;
  * <p>Belongs to the owner of its {@link RunFolder}, except for the methods of {@link Flush} and
  * {@link View}. Reading may block.
  *
+ * <p>One executor writes, merges and deletes runs, in small pieces. So no file is deleted while it
+ * is being written, and an urgent flush does not wait for a long merge. Flushes do wait for merging
+ * if there are many runs, which would otherwise pile up under constant writes. One run is rewritten
+ * at a time, so freeing space takes no more than the live part of one run.
+ *
  * @see <a href="https://doi.org/10.1007/s002360050048">The log-structured merge-tree</a>
  */
 public final class LsmTree<V> implements AutoCloseable {

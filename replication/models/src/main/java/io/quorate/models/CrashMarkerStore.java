@@ -23,6 +23,8 @@ import org.slf4j.LoggerFactory;
  * The file only has to outlive the process, so its creation is not synced. Its deletion is synced,
  * because a power failure could otherwise bring the file back. Owned by the scope, unless stated
  * otherwise.
+ *
+ * <p>When a trial ends, the node deletes all marks of the processes that crashed during it.
  */
 final class CrashMarkerStore {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);

@@ -37,6 +37,8 @@ import java.util.function.LongSupplier;
  * {@code nowNanos} of picks: an idle balancer does nothing and needs no timer. At most 1 048 512
  * calls are in flight at once; beyond that picks find nothing.
  *
+ * <p>Changes of state take one lock, and publish an immutable value.
+ *
  * @param <T> a target
  */
 public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {

@@ -15,6 +15,9 @@ import java.lang.invoke.VarHandle;
  * <p>Lock-free: average and time share one word, {@code [float nanos: 32 | tick: 32]}, so readers
  * see a pair that belongs together. Word 0 says that nothing is known yet.
  *
+ * <p>The average decays only while the replica is idle, so a replica that was slow is first tried
+ * with one call.
+ *
  * @see <a href="https://twitter.github.io/finagle/guide/Clients.html">Finagle, Peak EWMA</a>
  */
 final class PeakEwma {

@@ -14,6 +14,9 @@ package io.quorate.consensus.raft.client;
  *   <li>The callers form a closed loop: for several syncs, each answer was promptly followed by a
  *       command, and no other command arrived. Independent callers would only be delayed.
  * </ul>
+ *
+ * <p>The policy applies only if a sync takes 1 ms or more. It does not join callers on different
+ * nodes, remote clients or calls of shards.
  */
 final class BatchJoinPolicy {
   /** Faster disks are not worth the risk of a timer, which may be a millisecond late. */

@@ -12,6 +12,8 @@ import java.util.TreeMap;
 /**
  * Requests read indexes from the leader for the reads of this node, and tracks the pending
  * requests. A repeated request keeps its id, so that a late answer still confirms the read.
+ *
+ * <p>The answer to any copy of a request counts, since every copy was sent after the read began.
  */
 public final class ReadIndexClient {
   /** In election time-outs. */

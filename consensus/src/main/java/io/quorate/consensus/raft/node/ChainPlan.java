@@ -11,6 +11,8 @@ import java.util.TreeMap;
  * Arranges the peers of a busy leader in chains, for one term and one configuration. A chain stays
  * within a zone, and the failure of any one chain leaves a majority of the voters. A chain ends
  * when one of its nodes is unreachable or falls behind, or when the load ends. Not thread-safe.
+ *
+ * <p>The leader serves lagging nodes directly.
  */
 final class ChainPlan {
   static final int MAX_NODES = 4;

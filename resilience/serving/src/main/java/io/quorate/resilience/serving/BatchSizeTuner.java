@@ -15,6 +15,9 @@ import java.util.function.LongSupplier;
  *
  * <p>Batches grow up to fourfold at a time while the number of rows hardly changes their duration.
  * They are used only while the {@link BatchGainMeter} finds that they lower the time for a row.
+ *
+ * <p>Batches of more than six requests may stop shrinking if half as many rows take nearly the same
+ * time.
  */
 final class BatchSizeTuner {
   private static final double SMALLER = 0.9;

@@ -32,6 +32,10 @@ import org.slf4j.LoggerFactory;
  * <p>A round begins when an answer waits in the {@link AnswerGate}, and once after each start. A
  * replica that has thrown also repeats rounds until every member has seen its checksum; a member
  * that differs then begins a round of its own. So commands that do not throw cost no messages.
+ *
+ * <p>The comparison needs its own round trip, because a follower applies commands only after it has
+ * learned of their commit. If all voters have answered and no side is larger, the side that threw
+ * least wins.
  */
 public final class OutcomeComparison {
   private static final Logger log = LoggerFactory.getLogger(OutcomeComparison.class);

@@ -18,6 +18,8 @@ import java.util.TreeSet;
  * <pre>
  * varint keys | (text key | varint from | varint count)*
  * </pre>
+ *
+ * <p>The share of a key is a sixteenth of the cursor's room.
  */
 final class KeyBacklogTable {
   /** The most backlogs, since each one reads the log again. Also the number of shares. */

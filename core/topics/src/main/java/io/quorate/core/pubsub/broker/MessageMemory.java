@@ -20,6 +20,9 @@ import java.util.function.LongSupplier;
  * the broker has stored since. A chunk stays for the length of the limit, in case retention drops
  * it first. If its partition keeps messages for longer than that, it stays only for the subscribers
  * that follow closely.
+ *
+ * <p>A replica applies commands on an event loop until its messages begin to move to files, and
+ * then on a blocking executor. A move costs about two writes for each byte.
  */
 final class MessageMemory {
   /** Smaller chunks are not worth writing to the disk. */

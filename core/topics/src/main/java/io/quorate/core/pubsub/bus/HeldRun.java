@@ -12,6 +12,9 @@ import java.util.concurrent.CompletableFuture;
  * A run of deliveries that waits for a subscriber as one item. Calls that return quickly are only
  * counted, and acknowledged together. A delivery becomes a {@link HeldDelivery} if its call fails,
  * takes long or settles it, or if the bus may have to return it to the broker. Thread-safe.
+ *
+ * <p>A call takes long if it is still running after {@code BusOptions.acknowledgeDelay}. Remote
+ * buses, manual acknowledgements and concurrent handlers use single deliveries.
  */
 final class HeldRun {
   /** The index of no delivery. */

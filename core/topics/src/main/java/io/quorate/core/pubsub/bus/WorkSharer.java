@@ -16,6 +16,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * member to the broker for such messages of all partitions, and returns those that have waited for
  * a second. The broker then sends no more until the member has finished a message. Owned by the
  * bus's loop, unless stated otherwise.
+ *
+ * <p>A member that returns a message gets a smaller window, which grows again with each message
+ * that it finishes.
  */
 final class WorkSharer {
   private static final long WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
