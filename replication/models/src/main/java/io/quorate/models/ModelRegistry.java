@@ -347,6 +347,11 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * while another version is on trial. For the main version, a plan without a probation ends the
    * running one.
    *
+   * <p>The waves reach 1, 10, 25, 50, 75 and 100 % of the replicas. A model without calls spends
+   * one step time in each step. Other replicas may learn of the result a moment after the future
+   * has completed. A rollback during the probation skips a previous version that has never answered
+   * a call, and returns to the version before it.
+   *
    * @return completes when the version is the main one, and its probation begins. Fails with a
    *     {@link RolledBackException} if replicas cannot load the version or crash with it, if its
    *     signature differs, or if it fails more often or is slower than the main version
@@ -571,6 +576,14 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * Reports how an answer turned out, such as 1 for a click and 0 for none. Higher is better. A
    * version whose outcomes are clearly lower than the stable version's is rolled back. Call this on
    * any replica that serves the model, at any later time. Needs no other node.
+   *
+   * <p>Answers are compared with those of the same step, for the last seven steps of a plan.
+   * Repeated outcomes of one user add no certainty. Once the version has all users, its answers
+   * must lose over half of the stable version's past mean. If groups of users show means of both
+   * signs, they must also lose half a standard deviation.
+   *
+   * <p>The sums take a fixed amount of memory. If another member takes over the release, it
+   * collects them again from the running replicas, and lacks those of replicas that have stopped.
    *
    * @param receipt the {@link Answer#receipt} of the answer
    * @param outcome -1e15 to 1e15

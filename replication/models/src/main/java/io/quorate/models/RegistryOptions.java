@@ -7,6 +7,9 @@ import java.util.function.Predicate;
 /**
  * The settings of a {@link ModelRegistry} on one node.
  *
+ * <p>If memory is short, a release without steps may replace its own main version in memory, but
+ * only while the model has no calls.
+ *
  * @param serving the memory and the batches of the loaded models
  * @param keep the number of newest versions that a model keeps when this node publishes; at least
  *     1. The main version, the previous one and a candidate stay in addition

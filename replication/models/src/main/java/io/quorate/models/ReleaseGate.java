@@ -8,6 +8,11 @@ import java.util.Optional;
 /**
  * A comparison on held-out data that a version must pass before any user gets it.
  *
+ * <p>A score that is NaN or infinite fails even a model's first version. If the main version
+ * rejects the scorer's inputs with an {@link IllegalArgumentException}, the release is refused,
+ * unless its plan allows a change of signature. The model's history keeps both scores of a version
+ * that has failed the gate.
+ *
  * @param scorer scores the new version, and then the main one
  * @param tolerance the fraction of the main version's score that the new one may lose; at least 0
  * @param timeout the time for loading and scoring both versions; at most a year

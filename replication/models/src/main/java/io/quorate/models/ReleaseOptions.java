@@ -20,6 +20,25 @@ import java.util.List;
  * 5 ms more, for at least 1 % of all or of the recent inputs. It is saturated if 5 % of the callers
  * wait {@code maxSlowdown} times as long as they would with the stable version.
  *
+ * <p>NaNs and infinities are counted in each output, so NaN in the input counts against neither
+ * version. Negative infinity counts only if the output has no finite number left, so a version may
+ * mask more logits. The same holds for an output whose shape has changed. An output with a new name
+ * counts only if the whole answer has no finite number. The caller gets the stable version's answer
+ * instead of one with more such values, unless the stable version gives them in over a fifth of its
+ * own answers.
+ *
+ * <p>The search covers tensors and numbers, also within four levels of arrays, collections, maps,
+ * optionals and records. If the answer itself is of another class, the search covers its {@code
+ * float} and {@code double} fields, boxed or not, and its arrays of them. Such an array may be a
+ * table of the model, so it counts only if it has no finite number. The search follows no other
+ * field, and skips those that are {@code transient} or that their module hides.
+ *
+ * <p>If the registry's check rejects a tensor whose NaN stems from NaN in the input, that is the
+ * caller's error.
+ *
+ * <p>A model's first version is withdrawn only if replicas crash at least three times before one
+ * process has answered 20 calls with it.
+ *
  * @param steps the shares of users that the version gets before it gets all, in percent; ascending,
  *     0.01 to 100. Without steps, all users get the version as soon as it is loaded
  * @param stepTime the shortest duration of a step

@@ -13,6 +13,8 @@ import java.util.function.UnaryOperator;
  * The settings of a replica that is a client of its cluster; see {@link
  * ModelRegistry#remote(ReplicaOptions, ModelRegistry.Loader)}.
  *
+ * <p>A starting replica deletes the scratch folders that killed replicas have left beside its own.
+ *
  * @param members addresses of members; one that answers is enough
  * @param peers addresses of other replicas, usually one DNS name for all. A new replica gets its
  *     models there while no member answers

@@ -19,6 +19,8 @@ import java.util.concurrent.atomic.LongAdder;
  * One trial on one replica: divides the users, chooses the calls that both versions compute, and
  * counts their outcomes. Pairs follow each other, so a pause or a failed batch affects only one.
  * Thread-safe.
+ *
+ * <p>The {@code model_*} metrics do not count the copies that form pairs.
  */
 final class ReplicaTrial {
   private static final long LONGEST_NANOS = 10_000_000_000L;

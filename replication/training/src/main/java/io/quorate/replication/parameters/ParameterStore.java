@@ -28,6 +28,11 @@ import java.util.function.Supplier;
  * rows; a new node gets some. Both happen while training continues. In lock step, the rows after a
  * step depend only on the options, the seed and the data, not on failures of nodes. Without lock
  * step, each step of each shard counts once.
+ *
+ * <p>After a restart, {@code TrainingJob.model()} waits up to 20 s until the rows can be read. If a
+ * node opens a finished job before its checkpoint store, the job elects a master that runs no steps
+ * and only serves the rows. A node that reads no rows and has closed the checkpoint store does not
+ * report an outage of the tables in {@code /health}.
  */
 public final class ParameterStore implements Lifecycle {
   private final ParameterNode node;

@@ -5,6 +5,8 @@ import java.time.Duration;
 /**
  * The options of a {@link Batcher}.
  *
+ * <p>Batches grow beyond the target while more rows cost hardly any time.
+ *
  * @param maxRows the largest number of rows that are computed together; at least 1. A larger
  *     request is computed alone; {@link Model#maxRows} limits its size
  * @param maxWaiting the largest number of waiting requests; further ones are refused; at least 1

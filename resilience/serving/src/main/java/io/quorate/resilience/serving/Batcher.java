@@ -34,6 +34,11 @@ import java.util.stream.Stream;
  * <p>If a batch fails, its halves are computed separately, and so on: only the invalid requests
  * fail. If the halves succeed, the batch was too large for the model, and later ones are smaller.
  *
+ * <p>Requests are joined only while that lowers the time for a row by 3 % or more, or while noise
+ * could hide such a gain. The batcher tries the other way for up to a sixteenth of the time, until
+ * six comparisons show a gain of 40 %. A batch that is larger than any before is not compared,
+ * since a runtime may compile for it. {@link #replace} discards the comparisons.
+ *
  * @param <I> the type of inputs
  * @param <O> the type of answers
  */

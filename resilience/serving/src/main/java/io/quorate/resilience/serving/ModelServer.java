@@ -23,6 +23,10 @@ import java.util.function.LongSupplier;
  * been idle for the time that it took to load, at most 5 s. A model that can never fit is refused
  * at once, without closing others.
  *
+ * <p>A request closes no model that is requested more than twice as often as its own. A failed load
+ * of a new version is repeated after 5 s, and then up to 80 s apart, or at once if the files
+ * change.
+ *
  * @param <I> the type of inputs
  * @param <O> the type of answers
  */
