@@ -122,6 +122,10 @@ public interface Environment extends AutoCloseable {
    * Runs users' code: listeners, and callbacks of futures. Tasks begin in the order given, each after
    * the one before, unless one blocks: then the others go on without it after about a millisecond. A
    * task that throws is logged and affects no other.
+   *
+   * <p>Once 1,024 tasks block, further tasks wait for a thread. The node still renews its locks,
+   * enforces deadlines, answers health checks, and completes the calls that the blocked tasks have
+   * made.
    */
   default Executor callbackExecutor() {
     return blockingExecutor("callbacks");

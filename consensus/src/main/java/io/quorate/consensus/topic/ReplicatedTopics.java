@@ -43,6 +43,11 @@ import org.slf4j.LoggerFactory;
  * the replicated state and decided by log time, which stands still while there is no leader.
  *
  * <p>Safe for use by many threads.
+ *
+ * <p>Older messages move from the heap to files, and 256 MiB of the disk always stay free for the
+ * log. An idle group frees the files of deleted messages within a minute if that frees much space.
+ * If the sync of such a file fails, the member stops, and its next start restores the messages from
+ * its log.
  */
 public final class ReplicatedTopics extends TopicsBus {
   private static final Logger log = LoggerFactory.getLogger(ReplicatedTopics.class);

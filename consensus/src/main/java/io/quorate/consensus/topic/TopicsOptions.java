@@ -73,6 +73,9 @@ public record TopicsOptions(
    * Sets whether snapshots refer to the files with older messages without asking the other members.
    * Rarely needed: by default they do so once each member has confirmed that it runs version 0.2 or
    * later, and copy the messages until then. Can be changed at any restart.
+   *
+   * <p>While each snapshot copies all messages, the topics need up to four times their size on
+   * disk.
    */
   public TopicsOptions withOnDisk(boolean onDisk) {
     return new TopicsOptions(

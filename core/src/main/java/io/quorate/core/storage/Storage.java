@@ -19,6 +19,8 @@ import java.util.function.Consumer;
  *
  * <p>Durability is explicit: contents once {@link StorageFile#force} has returned, names (creation,
  * rename, deletion) once {@link #syncDirectory} of their directory has.
+ *
+ * <p>Hidden and foreign files in the directory are ignored.
  */
 public interface Storage extends AutoCloseable {
   /**

@@ -20,6 +20,10 @@ import java.util.concurrent.CompletableFuture;
  * cluster suggests the founders' addresses to it, and adds a handshake that refuses foreign nodes.
  * The implementation must prove the ids of its peers, and report each {@linkplain
  * Handler#onDisconnected disconnection}.
+ *
+ * <p>With the built-in transport, a restarted node also tries the addresses that are stored in its
+ * data directory. The address of a crashed node is dropped after three hours. Slow DNS delays only
+ * the connections to that name.
  */
 public interface Transport {
   /** The node whose messages this transport carries. */

@@ -216,6 +216,10 @@ public final class Message {
    * <p>Before the first such message is published, all members of {@link Broker replicated} topics
    * must run a release that knows this method; later they cannot go back to an older one.
    *
+   * <p>Messages for the same millisecond arrive in publishing order. A full partition delays only
+   * the messages whose keys belong to it. If the clock is reset, the broker follows within about a
+   * second.
+   *
    * @param time up to the year 9999; rounded up to a millisecond
    */
   public Message withDeliverAt(Instant time) {

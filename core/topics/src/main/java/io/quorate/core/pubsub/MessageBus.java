@@ -124,6 +124,9 @@ public interface MessageBus extends Lifecycle {
    * Publishes {@code message} and waits for the first answer to it. The answer must not count on
    * being the only one: each group of the topic gets the request.
    *
+   * <p>A bus without subscriptions closes its session after a pause of about {@link
+   * BusOptions#timeout}. With a remote broker, its next request then takes about twice as long.
+   *
    * @return the answer; fails with {@link NoListenerException} if the topic has no subscriber, and
    *     as indeterminate if no answer comes within {@code deadline} of this call. A request that
    *     could not be sent by then may fail as refused

@@ -7,6 +7,10 @@ import java.util.Optional;
 /**
  * Options for messages that are not acknowledged; without effect on {@link TopicKind#MEMORY}.
  *
+ * <p>The retry delays of a subscriber that throws end as soon as its group handles a message. A
+ * delay that is passed to {@link Delivery#nack} never changes. The default dead-letter topic is
+ * created with its first letter, and stays when its source is deleted.
+ *
  * @param maxDeliveries how often a message may fail (refused by {@code nack}, not settled in time,
  *     or in the hands of a subscriber that died) before it is given up; at least 1
  * @param ackTimeout how long a subscriber may take to settle a message; at least a millisecond

@@ -9,6 +9,10 @@ import java.util.Objects;
  * <p>With {@link Overflow#REFUSE}, unsettled messages do not expire. They may also exceed a limit
  * that has its default value, up to 1,000,000 messages and 256 MiB, unless the topic is compacted.
  *
+ * <p>A read-only subscriber counts as the one subscriber that {@link Overflow#REFUSE} requires, but
+ * holds no message back. Behind a bad message of a busy key, the {@link Gap} for dropped messages
+ * may include messages of other keys that the subscriber has received.
+ *
  * @param maxMessages the most messages of a partition; at least 1
  * @param maxBytes the most bytes of keys, headers and payloads of a partition; at least 1
  * @param maxAge how long a message is kept at most, by the broker's time, in which a downtime of

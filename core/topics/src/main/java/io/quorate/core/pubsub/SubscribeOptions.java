@@ -9,6 +9,11 @@ import java.util.Optional;
 /**
  * Options of a subscription.
  *
+ * <p>A member that joins a group gets its partitions at once, but a key only after the former owner
+ * has settled its running message. A member that closes or is suspended has 10 s for that. A busy
+ * member returns messages without a key that have waited for a second. On a {@link
+ * TopicKind#MEMORY} topic, such a message goes to the owner of its partition.
+ *
  * @param group whose members share the partitions, and whose position the broker keeps, also while
  *     there is no member; empty for a subscriber that gets all by itself, as long as it is there
  * @param start where it begins, unless its group exists already
