@@ -20,6 +20,10 @@ import java.util.function.Function;
  * list alone, {@link RendezvousPartitioner} for up to some 16 nodes, {@link JumpPartitioner} for
  * numbered shards that only grow, {@link MaglevPartitioner} for even stateless spread at the price
  * of some surplus moves, {@link HashPartitioner} for comparison.
+ *
+ * <p>When a node leaves, Maglev and modulo hashing may replace several owners of a key. Jump,
+ * rendezvous and modulo hashing allocate memory and need O(members) time if a key has several
+ * owners.
  */
 public interface Partitioner<N> {
   /** The first owner of the keys with this hash. */

@@ -21,6 +21,9 @@ import java.util.List;
  * changes hold different tables. Keep it as a value in a consensus group, or pass it on whole with
  * its epoch ({@link #encode()}); equal {@linkplain #fingerprint fingerprints} say equal tables. The first
  * table of a membership depends on nothing but the members and options.
+ *
+ * <p>With fewer zones than copies, or unequal zones, removing a member may move more than the
+ * minimum: 7 % of one copy instead of 5 % with 4 zones and 5 copies.
  */
 public final class SlotTable<N> extends CellPlacement<N> {
   static final int KIND = 2;

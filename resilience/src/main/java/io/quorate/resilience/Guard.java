@@ -37,6 +37,16 @@ import kotlin.internal.LowPriorityInOverloadResolution;
  * run their first attempt on the caller's thread, retries and hedges on the thread of the timer or
  * of the attempt that failed, and complete on the thread that completed the attempt or, when time
  * is up, on the timer's. What the work throws is what the caller catches.
+ *
+ * <p>An {@link AutoCloseable} result that no caller receives is closed before the next attempt,
+ * even inside an {@code Optional}. The same holds if all stages that depend on the call have timed
+ * out or were cancelled. If no later attempt is sent, the caller gets a {@link BadResultException}
+ * instead of the closed result. A failure that an inner guard has retried is not retried again,
+ * even as the cause of another exception.
+ *
+ * <p>Listeners, fallbacks and continuations do not delay the timeouts of other calls. One caller's
+ * timeout does not cancel a result that other callers wait for. An interrupt from outside stays
+ * set.
  */
 public final class Guard implements Measured {
   /** Work without a target. */

@@ -40,6 +40,8 @@ import java.util.function.LongSupplier;
  * <p>A load that was begun before its key was invalidated, or given a value, does not count: its
  * result goes to the earlier callers, and is not kept.
  *
+ * <p>The built-in store first evicts the entries that were used only once.
+ *
  * @param <K> keys, with {@code equals} and {@code hashCode}
  * @param <V> values, never null
  */

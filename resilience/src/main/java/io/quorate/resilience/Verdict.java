@@ -8,6 +8,11 @@ import java.util.concurrent.TimeoutException;
 /**
  * The classification of one attempt. Guards, balancers, canaries and deployments all act on it. It
  * refines the {@link Outcome} of a classifier by the kind of failure.
+ *
+ * <p>{@link Outcome#SUCCESS} becomes {@link #ANSWERED}. {@link Outcome#FAILURE} becomes {@link
+ * #TIMED_OUT} for a timeout, and otherwise {@link #FAILED}. {@link Outcome#IGNORED} becomes {@link
+ * #REFUSED} for a {@link RejectedException}, {@link #CANCELLED} for a cancellation or a timeout,
+ * and otherwise {@link #INVALID}.
  */
 public enum Verdict {
   /** The target answered as it should. */

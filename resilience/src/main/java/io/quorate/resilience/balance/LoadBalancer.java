@@ -39,6 +39,12 @@ import java.util.function.LongSupplier;
  *
  * <p>Changes of state take one lock, and publish an immutable value.
  *
+ * <p>A replica that fails both its health checks and its calls is called only if no replica at all
+ * is available. A replica that turns unhealthy logs one warning with the cause. A return to health
+ * ends an ejection early. After a short absence, the slow start lasts as long as the absence, and
+ * the replica's keys return to it meanwhile. Replicas that return from a common outage get their
+ * full share at once.
+ *
  * @param <T> a target
  */
 public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
