@@ -247,6 +247,8 @@ public final class Coordination implements Lifecycle {
    * <p>If a change to daylight saving time skips {@code time}, the run is later by the skipped
    * period; if the time occurs twice, the first one counts.
    *
+   * <p>A run that outlasts this object is repeated once the job's lock has expired after 10 s.
+   *
    * @param job may take long; called on its own thread
    * @return stops scheduling on this process when closed, and then waits for up to 30 seconds for a
    *     run in progress. The job's own thread, event loops and simulations do not wait

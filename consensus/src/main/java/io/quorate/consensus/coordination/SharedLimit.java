@@ -23,6 +23,13 @@ import java.util.concurrent.CompletableFuture;
  * named last applies to all. A lower limit is observed after a period.
  *
  * <p>Thread-safe.
+ *
+ * <p>A process's setting no longer applies once it has closed the limit. The setting of a dead
+ * process expires after 10 s, or after up to two minutes if the period is long.
+ *
+ * <p>To allow for wrong clocks, a used permit counts for 3 % longer than the period. A limit stores
+ * at most about 200 keys, plus four for each process. An idle limit writes every 2.5 s for short
+ * periods, and every 30 s for long ones.
  */
 public final class SharedLimit implements Registration {
   private final SharedLimitDriver driver;

@@ -21,6 +21,12 @@ import java.util.OptionalLong;
  *
  * <p>{@code StateMachineCheck} in the cluster test kit tests an implementation.
  *
+ * <p>Replicas compare which commands threw. The exception of such a command waits for that
+ * comparison, as do results that were forwarded in one batch with it.
+ *
+ * <p>A node refuses to open a store's data as topics, but cannot tell users' state machines apart.
+ * A node without data accepts any kind.
+ *
  * @param <C> commands
  * @param <R> results
  */

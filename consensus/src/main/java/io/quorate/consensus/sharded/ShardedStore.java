@@ -437,6 +437,10 @@ public final class ShardedStore<K, V> implements Lifecycle {
    * {@linkplain ShardOptions#groupedBy group} costs as much as one write, others about three times
    * as much. No further attempt begins once the caller has cancelled the future.
    *
+   * <p>A transaction over several shards locks its keys. A write that meets such a lock is refused
+   * if a later write of its thread to that key has come first. Transactions that have committed
+   * complete even on a full shard.
+   *
    * @param work returns a future that completes after all reads and writes of the transaction
    * @return the result of {@code work}, once the writes are durable; fails with its exception,
    *     which cancels the transaction, or with a {@link RefusedException} if other operations came

@@ -74,6 +74,10 @@ import java.util.function.Function;
  *
  * <p>Safe for use by many threads. Futures complete and fail as those of {@link RaftNode} do. Keys are
  * ordered by the unsigned bytes that their codec makes.
+ *
+ * <p>A store that is out of memory or disk space refuses new data, but its {@linkplain #item items}
+ * can still change. A node keeps a reserve for freeing space: half the size of its largest file,
+ * and room for its recent changes.
  */
 public final class ConsistentStore<K, V> implements Lifecycle {
   private static final long WATCH_BYTES = 8L << 20;
@@ -274,6 +278,9 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   /**
    * Writes a value that goes by itself; returns its version.
    *
+   * <p>In a store without writes, each change of leader can delay the expiry by 5 % of the
+   * remaining time or by 1 s, whichever is more.
+   *
    * @param ttl log time, which passes only while the store has a leader; at least 1 ms
    */
   public CompletableFuture<Long> put(K key, V value, Duration ttl) {
@@ -454,6 +461,9 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    * Returns at once, even while the store has no leader. A watch from now on reports every write
    * that begins after this call, or a gap first. It may also report earlier writes: usually from
    * just before, but after a restart of all members also those that this member had missed.
+   *
+   * <p>While all members restart, the watch of a remote client or of a sharded store may begin with
+   * a gap.
    */
   public StoreWatch watch(
       WatchOptions<K> options, Consumer<? super StoreEvent<K, V>> listener) {

@@ -22,6 +22,8 @@ import java.util.random.RandomGenerator;
  *
  * <p>Not thread-safe.
  *
+ * <p>The operator opens closed stores only when a command asks for that.
+ *
  * @param <S> the service in one process
  */
 public final class ClusterLife<S> {

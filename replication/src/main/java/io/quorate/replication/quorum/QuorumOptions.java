@@ -113,6 +113,9 @@ public record QuorumOptions(
    * Returns these options with the keys of this node on disk, or in memory. On disk, a node can have
    * many more keys than fit in its heap, but operations take longer. Each node has its own setting,
    * which can be changed at any restart; the first start with another setting reads all data.
+   *
+   * <p>With an unchanged setting, a restarted node serves at once, and reads its keys in the
+   * background before it syncs with other replicas.
    */
   public QuorumOptions withOnDisk(boolean onDisk) {
     return withLocal(local.withOnDisk(onDisk));

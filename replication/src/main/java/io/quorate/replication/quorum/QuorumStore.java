@@ -38,6 +38,9 @@ import java.util.function.Consumer;
  * Applications that call from event loops set {@link
  * io.quorate.core.EnvironmentOptions#withNonBlockingCalls}. In either case, operations beyond
  * {@link QuorumOptions.Limits#maxOperations} are refused.
+ *
+ * <p>An overloaded store refuses calls that cannot wait, at the latest at {@code maxOperations} or
+ * when the values in flight take a quarter of the heap.
  */
 public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
   /**
