@@ -77,6 +77,7 @@ final class EventualNode implements MemberListExchange.Steps, StoreHost.Node {
   private final WritePropagator news;
   private final Repair repair;
   private final InitialSync initialSync;
+  private final FirstSyncGate firstSync = new FirstSyncGate();
   private final MemberListExchange agreed;
   private final MembersFile file;
   private final DecommissionProtocol handOver;
@@ -159,9 +160,20 @@ final class EventualNode implements MemberListExchange.Steps, StoreHost.Node {
 
     table.store().onFailure(outcome::completeExceptionally);
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::shutdown);
-    calls.explainLateness(
-        () -> table.store().isWritable() ? "" : ": the disk of this node is full or has failed");
+    calls.explainLateness(this::reasonForLateness);
     table.store().onFailure(failure -> calls.failAll("the disk has failed", failure));
+    if (table.isUsed()) {
+      firstSync.open();
+    } else {
+      BackgroundFailureLogger.watch(scope, "sync", scope.repeat(this::synced, INSISTING));
+    }
+  }
+
+  private String reasonForLateness() {
+    if (!table.store().isWritable()) {
+      return ": the disk of this node is full or has failed";
+    }
+    return firstSync.isOpen() ? "" : ": this node is new, and has not synced with the others yet";
   }
 
   /** A member answers alone, from the beginning. */
@@ -552,10 +564,27 @@ final class EventualNode implements MemberListExchange.Steps, StoreHost.Node {
                 file.followsCluster() ? scope.repeat(this::synced, INSISTING) : synced(), result));
   }
 
+  /** Reads the cell of {@code key} for a user's {@code call}; see {@link FirstSyncGate}. */
+  CompletableFuture<Optional<Cell>> read(Key key, CompletableFuture<?> call) {
+    CompletableFuture<Optional<Cell>> first = table.read(key);
+    return firstSync.isOpen()
+        ? first
+        : first.thenCompose(
+            cell ->
+                cell.isPresent() ? first : firstSync.pass(call).thenCompose(open -> table.read(key)));
+  }
+
+  /** Completes once a scan may begin; see {@link FirstSyncGate}. */
+  CompletableFuture<Void> whenFilled() {
+    return firstSync.isOpen()
+        ? CompletableFuture.allOf()
+        : calls.begin(TIMEOUT, result -> FutureCombinators.pipe(firstSync.pass(result), result));
+  }
+
   private CompletableFuture<Void> synced() {
     CompletableFuture<Void> synced = new CompletableFuture<>();
     changed.whenComplete((done, failure) -> initialSync.await(synced));
-    return synced.thenRun(this::requireMember);
+    return synced.thenRun(this::requireMember).thenRun(firstSync::open);
   }
 
   /** Returns whether {@link #ready} would complete now, or has since the last change. */

@@ -112,7 +112,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
         0,
         result ->
             whenRead(
-                node.table().read(its),
+                node.read(its, result),
                 result,
                 cell ->
                     FutureCombinators.pipe(aside(EventualNode.TIMEOUT, () -> valueOf(its, cell)), result)));
@@ -126,7 +126,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
             0,
             result ->
                 whenRead(
-                    node.table().read(its),
+                    node.read(its, result),
                     result,
                     cell -> result.complete(present(cell).isPresent())))
         .thenCompose(isThere -> get(key).thenApply(it -> Optional.of(it).filter(any -> isThere)));
@@ -400,7 +400,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
   @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super V> visitor) {
     required("visitor", visitor);
-    return whenOpen(
+    return whenFilled(
         () ->
             scan()
                 .forEach(

@@ -72,7 +72,7 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
         0,
         result ->
             whenRead(
-                node.table().read(its),
+                node.read(its, result),
                 result,
                 cell -> read(its, cell.orElse(Cell.NONE), timeout, result)));
   }
@@ -173,7 +173,7 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
   @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super Versioned<V>> visitor) {
     required("visitor", visitor);
-    return whenOpen(
+    return whenFilled(
         () ->
             scan()
                 .forEach(

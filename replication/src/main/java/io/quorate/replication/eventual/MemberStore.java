@@ -161,6 +161,11 @@ abstract class MemberStore<K, V> implements Lifecycle {
     return gate.pass(EventualNode.TIMEOUT, left -> work.get());
   }
 
+  /** As {@link #whenOpen}, for a scan. On a new disk, it waits for the first sync. */
+  final <T> CompletableFuture<T> whenFilled(Supplier<CompletableFuture<T>> scan) {
+    return whenOpen(() -> node.whenFilled().thenCompose(filled -> scan.get()));
+  }
+
   /**
    * Writes locally and notifies the other members; completes with {@code written} once the write is
    * durable, and a deletion is older than all later writes of other members.
@@ -221,12 +226,12 @@ abstract class MemberStore<K, V> implements Lifecycle {
   }
 
   public CompletableFuture<Long> count() {
-    return whenOpen(() -> scan().count());
+    return whenFilled(() -> scan().count());
   }
 
   public CompletableFuture<Long> backup(OutputStream out) {
     required("out", out);
-    return whenOpen(() -> scan().backup(out));
+    return whenFilled(() -> scan().backup(out));
   }
 
   final CompletableFuture<Long> backupAfterRepair(OutputStream out, Consumer<NodeId> unread) {

@@ -138,8 +138,8 @@ public interface MergingStore<K, V> extends Lifecycle {
 
   /**
    * Completes once this node holds what the other members held when it started: at once on a node
-   * alone, and after a few seconds without members that do not answer. Wait for this before values
-   * are created that may exist already: on a new disk {@link #get} finds nothing before.
+   * alone, and after a few seconds without members that do not answer. On a new disk, scans and
+   * reads of absent keys wait for this, within their time limit.
    *
    * <p>Fails with {@link io.quorate.core.RefusedException} if a member answers and cannot be compared
    * with, as when it does not know this node as a member.

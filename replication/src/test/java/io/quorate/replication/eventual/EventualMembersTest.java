@@ -39,7 +39,8 @@ class EventualMembersTest {
         cluster.await(cluster.store(0).put("k" + i, "old"));
       }
       cluster.simulation.run(Duration.ofSeconds(5));
-      assertThat(cluster.await(cluster.store(3).get("k7")).value()).isEmpty();
+      assertThatThrownBy(() -> cluster.await(cluster.store(3).get("k7")))
+          .hasMessageContaining("this node is new, and has not synced");
       List<CompletableFuture<Tag>> writes = new ArrayList<>();
       for (int i = 0; i < 1_000; i++) {
         int number = i;

@@ -65,6 +65,50 @@ class ReadyTest {
   }
 
   @Test
+  void a_node_with_a_new_disk_reports_no_key_as_absent_before_it_has_synced() {
+    try (var cluster = EventualCluster.ofTexts(1, 3, 3)) {
+      cluster.await(cluster.store(0).put("limit", "chosen"));
+      cluster.simulation.run(Duration.ofSeconds(5));
+
+      replaceDisk(cluster.nodes.get(2));
+
+      var count = cluster.store(2).count();
+      assertThat(cluster.await(cluster.store(2).get("limit")).value()).contains("chosen");
+      assertThat(cluster.await(cluster.store(2).get("other")).value()).isEmpty();
+      assertThat(cluster.await(count)).isOne();
+    }
+  }
+
+  @Test
+  void a_counter_on_a_new_disk_is_not_zero_before_it_has_synced() {
+    try (var cluster = ofCounters(2)) {
+      GCounter likes =
+          cluster.await(cluster.store(0).update("likes", (count, actor) -> count.add(actor, 7)));
+      cluster.simulation.run(Duration.ofSeconds(5));
+
+      replaceDisk(cluster.nodes.get(2));
+
+      assertThat(cluster.await(cluster.store(2).get("likes"))).isEqualTo(likes);
+    }
+  }
+
+  @Test
+  void a_new_node_without_peers_reads_its_own_writes_at_once_and_absent_keys_soon() {
+    try (var cluster = EventualCluster.ofTexts(4, 3, 3)) {
+      cluster.nodes.get(1).kill();
+      cluster.nodes.get(2).kill();
+      replaceDisk(cluster.nodes.get(0));
+
+      cluster.await(cluster.store(0).put("own", "v"));
+      var own = cluster.store(0).get("own");
+      var absent = cluster.store(0).get("absent");
+
+      assertThat(cluster.simulation.await(own, Duration.ofMillis(100)).value()).contains("v");
+      assertThat(cluster.await(absent).value()).isEmpty();
+    }
+  }
+
+  @Test
   void all_nodes_of_a_new_cluster_become_ready() {
     try (var cluster = EventualCluster.ofTexts(3, 3, 3)) {
       for (int node = 0; node < 3; node++) {
