@@ -116,6 +116,21 @@ class WriteOrderTest {
     assertThat(nodes.await(store.get("position"))).isEmpty();
   }
 
+  @Test
+  void an_unanswered_put_does_not_undo_a_later_deletion_on_a_new_leader_without_room() {
+    ConsistentStore<String, Long> store = storeOnFullDisks(true);
+    nodes.await(store.get("position"));
+    nodes.simulation.network().isolate(NodeId.of(nodes.leader()));
+
+    CompletableFuture<Long> overtaken = store.put("position", 1L);
+    nodes.await(store.delete("position"));
+    freeDisks();
+    nodes.pass(6);
+
+    assertThat(nodes.succeeds(overtaken)).isFalse();
+    assertThat(nodes.await(store.get("position"))).isEmpty();
+  }
+
   /** Returns the store of a client or a follower, 40 ms from the leader. */
   private ConsistentStore<String, Long> storeOnFullDisks(boolean remote) {
     String writer = remote ? "web" : nodes.follower();

@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.client;
 
 import io.quorate.consensus.replica.KeyedCommand;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -10,8 +11,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Ends the refused commands that a later deletion of their key has overtaken. A leader without room
- * accepts deletions out of turn, so a repetition would revive the key. Owned by the group's loop.
+ * Ends the commands that a later deletion of their key has overtaken. A leader without room accepts
+ * deletions out of turn, so a repetition would revive the key. Owned by the group's loop.
  */
 final class OvertakenCommandFilter<R> {
   private final Codec<?> codec;
@@ -35,24 +36,31 @@ final class OvertakenCommandFilter<R> {
     }
   }
 
-  /** Fails each overtaken command among {@code waiting} with its last refusal. */
+  /** Fails each overtaken command among {@code waiting}. */
   void failOvertaken(List<PendingCommand<R>> waiting) {
     Map<byte[], Long> newestDeletions = new TreeMap<>(Arrays::compareUnsigned);
+    Map<byte[], Long> newestEnded = new TreeMap<>(Arrays::compareUnsigned);
     for (PendingCommand<R> deletion : deletions) {
       if (deletion.mayHaveTakenEffect()) {
         keysOf(deletion).forEach(key -> newestDeletions.put(key, deletion.sequence));
+        if (deletion.isDone()) {
+          keysOf(deletion).forEach(key -> newestEnded.put(key, deletion.sequence));
+        }
       }
     }
     if (newestDeletions.isEmpty()) {
       return;
     }
     for (PendingCommand<R> command : waiting) {
-      // An unanswered attempt has usually reached the log before the deletion.
-      if (command.wasRefused
-          && !command.uncertain
-          && keysOf(command).stream()
-              .anyMatch(key -> newestDeletions.getOrDefault(key, 0L) > command.sequence)) {
-        command.ended(command.refusal);
+      // An unanswered attempt has usually reached the log before an unanswered deletion.
+      Map<byte[], Long> later =
+          command.wasRefused && !command.uncertain ? newestDeletions : newestEnded;
+      if (keysOf(command).stream()
+          .anyMatch(key -> later.getOrDefault(key, 0L) > command.sequence)) {
+        command.ended(
+            command.wasRefused
+                ? command.refusal
+                : new RefusedException("a later deletion of the key came first"));
       }
     }
   }
