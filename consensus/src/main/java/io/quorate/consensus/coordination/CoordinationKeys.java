@@ -35,6 +35,9 @@ final class CoordinationKeys implements InternalKeyCodec {
    */
   private static final Pattern BOUND = Pattern.compile("catalog/(entry|receipt|level)/");
 
+  /** Restoring these would take a lock from its holder, or grant permits twice. */
+  private static final Pattern GRANTED = Pattern.compile("(owner|semaphore|limit)/");
+
   /** Covers a kind and a name. */
   private static final int MAX_PREFIX_BYTES = 160;
 
@@ -54,7 +57,8 @@ final class CoordinationKeys implements InternalKeyCodec {
 
   @Override
   public boolean isBound(byte[] key) {
-    return BOUND.matcher(textOf(key)).lookingAt();
+    String text = textOf(key);
+    return BOUND.matcher(text).lookingAt() || GRANTED.matcher(text).lookingAt();
   }
 
   private static String textOf(byte[] key) {
@@ -65,7 +69,7 @@ final class CoordinationKeys implements InternalKeyCodec {
   public List<RequiredRight> toRead(String group, byte[] key, boolean whole) {
     String text = textOf(key);
     if (text.startsWith(NodeList.PREFIX)
-        || isBound(key)
+        || BOUND.matcher(text).lookingAt()
         || (whole && PUBLIC_ITEM.matcher(text).matches())) {
       // Clients need the list and the layouts to find the data, and reports show both.
       return List.of();

@@ -3,6 +3,7 @@ package io.quorate.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.coordination.Coordination;
+import io.quorate.consensus.election.DistributedLock.Held;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
@@ -271,6 +272,27 @@ class RestoreTest {
       cluster.await(shared.all().restore(new ByteArrayInputStream(backup.toByteArray())));
       assertThat(cluster.await(placement.read()).orElseThrow().value()).containsExactly(2);
       assertThat(cluster.quorate("get prices mug").text()).isEqualTo("250");
+    }
+  }
+
+  @Test
+  void restoring_all_keys_in_code_takes_no_lock_from_its_holder() {
+    try (Simulated cluster = new Simulated(1, 3)) {
+      Coordination shared = cluster.on(1).cluster().coordination();
+      Held former = cluster.await(shared.lock("report").tryAcquire()).orElseThrow();
+      ByteArrayOutputStream backup = new ByteArrayOutputStream();
+      cluster.await(shared.all().backup(backup));
+      former.close();
+      cluster.run(1);
+      Held present =
+          cluster
+              .await(cluster.on(2).cluster().coordination().lock("report").tryAcquire())
+              .orElseThrow();
+
+      cluster.await(shared.all().restore(new ByteArrayInputStream(backup.toByteArray())));
+      cluster.run(30);
+
+      assertThat(present.isHeld()).isTrue();
     }
   }
 
