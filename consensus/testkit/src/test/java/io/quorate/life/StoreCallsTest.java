@@ -29,6 +29,7 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -135,6 +136,20 @@ class StoreCallsTest {
     }
 
     assertThat(await(restartWith(kind, new Keys("")).get().apply("tea"))).isEqualTo(450);
+  }
+
+  @Test
+  void a_check_of_the_key_type_that_times_out_lets_no_later_call_miss_its_key() {
+    await(open("store", new Keys("")).put().apply("tea", 450L));
+    Prices changed = restartWith("store", new Keys(",region=0"));
+    node.disk().stall(Duration.ofSeconds(7));
+
+    CompletableFuture<?> first = changed.get().apply("tea");
+    simulation.run(Duration.ofSeconds(4));
+    CompletableFuture<?> second = changed.get().apply("tea");
+
+    assertThatThrownBy(() -> await(second)).hasMessageContaining("were not written with");
+    assertThat(first).isCompletedExceptionally();
   }
 
   @ParameterizedTest

@@ -74,13 +74,30 @@ public final class KeyTypeGate {
       return CompletableFuture.failedFuture(new RefusedException(known.get()));
     }
     return call.get()
-        .thenCombine(
-            verdict,
-            (result, found) -> {
-              if (found.isPresent()) {
-                throw failure.apply(found.get());
-              }
-              return result;
+        .thenCompose(
+            result ->
+                orSecondVerdict(verdict, mode)
+                    .thenApply(
+                        found -> {
+                          if (found.isPresent()) {
+                            throw failure.apply(found.get());
+                          }
+                          return result;
+                        }));
+  }
+
+  /**
+   * A check may time out just before a call succeeds, so it is repeated once. If it still cannot
+   * read, it has no objection, and the next call checks again.
+   */
+  private CompletableFuture<Optional<String>> orSecondVerdict(
+      CompletableFuture<Optional<String>> first, Read mode) {
+    return first
+        .exceptionallyCompose(unread -> verdict(mode))
+        .exceptionally(
+            unread -> {
+              log.debug("key type not checked codec={}", keys, unread);
+              return Optional.empty();
             });
   }
 
@@ -97,7 +114,6 @@ public final class KeyTypeGate {
     return local;
   }
 
-  /** A check that cannot read has no objection; the next call repeats it. */
   private CompletableFuture<Optional<String>> check(Read mode) {
     return FutureCombinators.begun(() -> sample.apply(mode))
         .thenApplyAsync(
@@ -109,11 +125,6 @@ public final class KeyTypeGate {
               }
               return found;
             },
-            CallbackRoutes.of(environment).extensions())
-        .exceptionally(
-            failure -> {
-              log.debug("key type not checked codec={}", keys, failure);
-              return Optional.empty();
-            });
+            CallbackRoutes.of(environment).extensions());
   }
 }
