@@ -127,7 +127,8 @@ record NonFiniteCount(Map<String, Count> outputs) {
 
   /**
    * Scans tensors and numbers, also in arrays, collections, maps, optionals and records. In an
-   * answer of another class, each field of numbers is an output. Takes linear time.
+   * answer of another class, or a collection of such items, each field of numbers is an output.
+   * Takes linear time.
    */
   static NonFiniteCount of(Object answer) {
     Map<String, Count> outputs = new TreeMap<>();
@@ -143,9 +144,31 @@ record NonFiniteCount(Map<String, Count> outputs) {
       if (whole.elements == 0 && answer != null && !(answer instanceof Enum<?>)) {
         AnswerFieldReader.numbersOf(answer)
             .forEach((name, value) -> outputs.put("field " + name, new Count().addAll(value, 0)));
+        Map<String, Count> fields = new TreeMap<>();
+        addFieldsOfItems(answer, 0, fields);
+        fields.forEach(
+            (name, all) ->
+                outputs.put(
+                    "items' field " + name, all.finite > 0 ? new Count().addAll(0.0, 0) : all));
       }
     }
     return new NonFiniteCount(outputs);
+  }
+
+  /**
+   * Counts each field over all items of the collections in {@code value}. Items may come from a
+   * catalog with NaN as a marker, so the caller lets one finite value stand for a whole field.
+   */
+  private static void addFieldsOfItems(Object value, int depth, Map<String, Count> fields) {
+    for (Object part : depth < MAX_DEPTH ? Count.partsOf(value) : List.of()) {
+      if (part != null && !(value instanceof Record) && !(part instanceof Enum<?>)) {
+        AnswerFieldReader.numbersOf(part)
+            .forEach(
+                (name, number) ->
+                    fields.computeIfAbsent(name, any -> new Count()).addAll(number, 0));
+      }
+      addFieldsOfItems(part, depth + 1, fields);
+    }
   }
 
   private boolean hasFinite() {

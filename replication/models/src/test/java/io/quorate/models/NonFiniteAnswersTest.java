@@ -115,6 +115,18 @@ class NonFiniteAnswersTest {
   }
 
   @Test
+  void a_list_of_items_loses_if_a_field_has_no_finite_value_in_any_item() {
+    record Page(List<Ranking> items) {}
+    Ranking bad = Ranking.with(each -> each.score = NaN);
+    List<Ranking> good = List.of(new Ranking(), new Ranking());
+
+    assertThat(loses(List.of(bad, bad), good)).isTrue();
+    assertThat(loses(new Page(List.of(bad, bad, bad)), new Page(good))).isTrue();
+    assertThat(loses(List.of(bad, new Ranking()), good)).isFalse();
+    assertThat(loses(List.of(), good)).isFalse();
+  }
+
+  @Test
   void state_that_an_answer_refers_to_does_not_count_against_it() {
     Ranking unset = Ranking.with(each -> each.score = NaN);
 
