@@ -229,6 +229,8 @@ final class ConsumerGroupAdmin {
                     "earliest",
                     "allow.auto.create.topics",
                     "false",
+                    "isolation.level",
+                    "read_committed",
                     "fetch.max.wait.ms",
                     "20"));
     try {

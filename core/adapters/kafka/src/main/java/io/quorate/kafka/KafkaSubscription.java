@@ -200,6 +200,8 @@ final class KafkaSubscription implements Subscription {
     settings.put("enable.auto.commit", "false");
     // Kafka would skip deleted messages; the bus reports them as a gap.
     settings.put("auto.offset.reset", "none");
+    // Kafka would deliver the messages of aborted transactions.
+    settings.put("isolation.level", "read_committed");
     settings.put("metadata.max.age.ms", METADATA_MILLIS);
     // Otherwise a topic that an operator deletes is created again by its subscribers.
     settings.put("allow.auto.create.topics", "false");
@@ -335,6 +337,7 @@ final class KafkaSubscription implements Subscription {
                       from,
                       Long.MAX_VALUE,
                       Gap.Reason.BROKER_LOST);
+          log.warn("subscriber has missed messages gap={}", gap);
           dispatcher.tell("onGap", subscriber -> subscriber.onGap(gap));
           consumer.seek(where, to);
         });

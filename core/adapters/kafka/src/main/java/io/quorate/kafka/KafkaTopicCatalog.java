@@ -325,31 +325,24 @@ final class KafkaTopicCatalog implements AutoCloseable {
   /** Creates a topic of the bus itself with one partition, unless the topic exists. */
   synchronized void createOwn(String name, Map<String, String> config) {
     if (!exists(name)) {
-      createInKafka(new NewTopic(names.outside(name), Optional.of(1), replicas()).configs(config));
+      createInKafka(replication().newTopic(names.outside(name), 1, config));
     }
   }
 
-  /**
-   * Three, or one for each broker if there are fewer. Empty if the brokers have a default of their
-   * own above Kafka's single copy.
-   */
-  private Optional<Short> replicas() {
+  private TopicReplication replication() {
     List<Node> brokers =
         List.copyOf(
             get(
                 "cannot list the brokers",
                 clients.admin().describeCluster().nodes(),
                 options.timeout()));
-    return !brokers.isEmpty() && defaultReplicas(brokers.get(0)) > 1
-        ? Optional.empty()
-        : Optional.of((short) Math.max(1, Math.min(3, brokers.size())));
+    return new TopicReplication(
+        brokers.size(), brokers.isEmpty() ? Map.of() : settingsOf(brokers.get(0)));
   }
 
-  private int defaultReplicas(Node broker) {
+  private Map<String, String> settingsOf(Node broker) {
     ConfigResource config = new ConfigResource(ConfigResource.Type.BROKER, broker.idString());
-    return Integer.parseInt(
-        settings(clients.admin().describeConfigs(List.of(config)).values().get(config))
-            .getOrDefault("default.replication.factor", "1"));
+    return settings(clients.admin().describeConfigs(List.of(config)).values().get(config));
   }
 
   /** Returns false if the topic has existed before. */
@@ -460,8 +453,8 @@ final class KafkaTopicCatalog implements AutoCloseable {
   }
 
   private NewTopic toKafka(String topic, TopicOptions wish) {
-    return new NewTopic(names.outside(topic), Optional.of(wish.partitions()), replicas())
-        .configs(TopicConfigMapper.of(wish));
+    return replication()
+        .newTopic(names.outside(topic), wish.partitions(), TopicConfigMapper.of(wish));
   }
 
   /** Refuses options that Kafka cannot keep. */

@@ -660,6 +660,22 @@ class KafkaOperationsTest {
   }
 
   @Test
+  void the_messages_of_an_aborted_transaction_are_not_delivered() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("orders", KafkaBus.topicOptions().withPartitions(1)));
+    get(bus.subscribe("orders", SubscribeOptions.defaults(), got::add));
+    try (Producer<byte[], byte[]> theirs = server.producer(Map.of("transactional.id", prefix))) {
+      theirs.initTransactions();
+      theirs.beginTransaction();
+      theirs.send(new ProducerRecord<>(prefix + ".orders", new byte[] {'1'})).get();
+      theirs.abortTransaction();
+    }
+    get(bus.publish("orders", Message.of("2")));
+
+    assertThat(takeText()).isEqualTo("2");
+  }
+
+  @Test
   void subscriptions_and_requests_fail_while_and_after_the_environment_closes() throws Exception {
     KafkaBus bus = bus();
     get(bus.create("jobs", KafkaBus.topicOptions()));
