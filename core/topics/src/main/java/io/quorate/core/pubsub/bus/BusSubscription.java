@@ -77,6 +77,9 @@ final class BusSubscription implements Subscription {
   /** Further failures are logged as warnings from this time on. */
   private volatile long warnAgainNanos;
 
+  /** Owned by the loop. */
+  private long warnOfGapNanos;
+
   /** The newest assignment of each topic of which the subscriber has not been notified. */
   private final SortedMap<String, BrokerEffect.Assign> assignments = new TreeMap<>();
 
@@ -140,6 +143,7 @@ final class BusSubscription implements Subscription {
     this.renewals = new DeliveryRenewal(bus, this, loop, options);
     this.failing = new FailingSubscriberMonitor(bus, this, loop);
     this.warnAgainNanos = bus.nowNanos();
+    this.warnOfGapNanos = warnAgainNanos;
     this.observer = bus.observer();
     this.title = pattern.toString();
     observer.supplied(CallbackObserver.Kind.SUBSCRIBER, title);
@@ -266,6 +270,10 @@ final class BusSubscription implements Subscription {
     places.passed(gap);
     if (gap.reason() == Gap.Reason.GIVEN_UP) {
       failing.givenUp(gap);
+    } else if (bus.nowNanos() - warnOfGapNanos >= 0) {
+      // A lambda or a typed handler does not receive gaps.
+      warnOfGapNanos = bus.nowNanos() + WARNING_INTERVAL_NANOS;
+      log.warn("subscriber has missed messages gap={}", gap);
     }
     enqueue(gap);
   }

@@ -22,12 +22,16 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The subscriptions of a bus: creates them, moves them to each new session, and ends them. Each has
  * its own thread for its subscriber. Owned by the bus's loop, unless stated otherwise.
  */
 final class BusSubscriptionRegistry {
+  private static final Logger log = LoggerFactory.getLogger(BusSubscriptionRegistry.class);
+
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final BrokerBus bus;
@@ -257,6 +261,10 @@ final class BusSubscriptionRegistry {
                 bus.notice(command.session(), outcomes);
                 if (refused.refusal().code() != Refusal.Code.NO_SESSION) {
                   all.remove(each.number);
+                  log.warn(
+                      "subscription ended pattern={} reason={}",
+                      each.pattern,
+                      refused.refusal().text());
                   each.end("could not subscribe again: " + refused.refusal().text());
                 }
               } else {
