@@ -6,8 +6,11 @@ import io.quorate.consensus.coordination.NodeList;
 import io.quorate.core.pubsub.MessageBus;
 import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
@@ -15,28 +18,41 @@ import org.springframework.boot.LazyInitializationExcludeFilter;
 
 /**
  * Exempts the beans that open a group or a store from {@code spring.main.lazy-initialization}. A
- * member that waits for its first request would be missing from the majority of the others.
+ * member that waits for its first request would be missing from the majority of the others. With
+ * declared topics, so are the application's beans whose declared type may hide a listener.
  */
 final class EagerBeanFilter implements LazyInitializationExcludeFilter {
   private static final List<Class<?>> SHARED =
       List.of(MessageBus.class, Coordination.class, NodeList.class, Cluster.class);
 
   private final ConfigurableListableBeanFactory beans;
+  private final boolean hasTopics;
 
-  EagerBeanFilter(ConfigurableListableBeanFactory beans) {
+  EagerBeanFilter(ConfigurableListableBeanFactory beans, boolean hasTopics) {
     this.beans = beans;
+    this.hasTopics = hasTopics;
   }
 
   @Override
   public boolean isExcluded(String name, BeanDefinition definition, Class<?> type) {
-    return type.getName().startsWith("io.quorate.") || isMadeFromShared(name) || usesShared(type);
+    return type.getName().startsWith("io.quorate.")
+        || usesShared(type)
+        || factoryOf(name)
+            .filter(factory -> takesShared(factory) || mayHideListener(factory, type))
+            .isPresent();
+  }
+
+  private boolean mayHideListener(Method factory, Class<?> type) {
+    return hasTopics
+        && Modifier.isAbstract(type.getModifiers())
+        && !factory.getDeclaringClass().getName().startsWith("org.springframework.");
   }
 
   /** Only the merged definition knows the factory method of a class that was found by a scan. */
-  private boolean isMadeFromShared(String name) {
+  private Optional<Method> factoryOf(String name) {
     return beans.getMergedBeanDefinition(name) instanceof RootBeanDefinition merged
-        && merged.getResolvedFactoryMethod() != null
-        && takesShared(merged.getResolvedFactoryMethod());
+        ? Optional.ofNullable(merged.getResolvedFactoryMethod())
+        : Optional.empty();
   }
 
   private static boolean takesShared(Executable maker) {

@@ -237,8 +237,9 @@ public class QuorateAutoConfiguration {
   }
 
   @Bean
-  static EagerBeanFilter quorateEagerBeans(ConfigurableListableBeanFactory beans) {
-    return new EagerBeanFilter(beans);
+  static EagerBeanFilter quorateEagerBeans(
+      ConfigurableListableBeanFactory beans, org.springframework.core.env.Environment settings) {
+    return new EagerBeanFilter(beans, !TopicDeclaration.bind(settings).isEmpty());
   }
 
   @Bean

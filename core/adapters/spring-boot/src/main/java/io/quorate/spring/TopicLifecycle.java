@@ -91,10 +91,11 @@ final class TopicLifecycle implements SmartLifecycle, SmartInitializingSingleton
             });
   }
 
-  /** Returns whether the start has failed for good. */
+  /** Returns whether the start or a listener has failed for good. */
   boolean hasFailed() {
     Run current = run;
-    return current != null && current.started().isCompletedExceptionally();
+    return current != null
+        && (current.started().isCompletedExceptionally() || current.startup().hasLostListener());
   }
 
   /** The reason why topics or listeners are still missing. */
@@ -102,6 +103,9 @@ final class TopicLifecycle implements SmartLifecycle, SmartInitializingSingleton
     Run current = run;
     if (current == null) {
       return Optional.empty();
+    } else if (current.startup().hasLostListener()) {
+      return Optional.of(
+          "the bus has ended the subscription of a @TopicListener; restart the application");
     }
     return current
         .started()

@@ -72,6 +72,14 @@ final class TopicStartup {
     return obstacle;
   }
 
+  /** Returns whether the bus has ended the subscription of a listener. */
+  synchronized boolean hasLostListener() {
+    return !stopped
+        && subscriptions.stream()
+            .filter(each -> each.isDone() && !each.isCompletedExceptionally())
+            .anyMatch(each -> !each.join().isOpen());
+  }
+
   private static int deadLetterHops(TopicDeclaration first, List<TopicDeclaration> topics) {
     int hops = 0;
     for (Optional<TopicDeclaration> topic = Optional.of(first);

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -205,6 +206,59 @@ class TopicListenerTest {
               assertThat(events.next(3))
                   .containsExactlyInAnyOrder(
                       "future tea", "mono tea", "[{\"cents\":9,\"id\":\"tea\"}]");
+            });
+  }
+
+  interface Index {}
+
+  record OrderIndex(Events events) implements Index {
+    @TopicListener(topic = "orders", group = "index")
+    void update(Optional<Order> order, Delivery delivery) {
+      events.seen.add(delivery.message().key().orElseThrow() + " " + order.map(Order::cents));
+    }
+  }
+
+  @Configuration
+  static class Indexes {
+    @Bean
+    Index index(Events events) {
+      return new OrderIndex(events);
+    }
+  }
+
+  @Test
+  void a_lazy_bean_behind_an_interface_gets_the_values_and_deletions_of_a_compacted_topic() {
+    application("quorate.topics.orders.compacted=true")
+        .withInitializer(
+            context ->
+                context.addBeanFactoryPostProcessor(
+                    new LazyInitializationBeanFactoryPostProcessor()))
+        .withUserConfiguration(Indexes.class)
+        .run(
+            context -> {
+              QuorateTopics topics = started(context);
+              topics.get("orders", Order.class).publish("tea", new Order("tea", 9)).join();
+              assertThat(events.next(1)).containsExactly("tea Optional[9]");
+
+              topics
+                  .get("orders", new ParameterizedTypeReference<Optional<Order>>() {})
+                  .publish("tea", Optional.empty())
+                  .join();
+              assertThat(events.next(1)).containsExactly("tea Optional.empty");
+            });
+  }
+
+  @Test
+  void an_application_whose_listener_has_lost_its_subscription_is_not_ready() {
+    application("quorate.topics.orders.compacted=true")
+        .withUserConfiguration(Indexes.class)
+        .run(
+            context -> {
+              started(context).bus().shutdown().join();
+
+              TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
+              assertThat(lifecycle.hasFailed()).isTrue();
+              assertThat(lifecycle.objection().orElseThrow()).contains("@TopicListener");
             });
   }
 
