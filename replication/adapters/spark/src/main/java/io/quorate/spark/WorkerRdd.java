@@ -18,6 +18,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
+import org.apache.hadoop.io.NullWritable;
+import org.apache.hadoop.io.Writable;
 import org.apache.spark.NarrowDependency;
 import org.apache.spark.Partition;
 import org.apache.spark.SparkEnv;
@@ -26,6 +28,7 @@ import org.apache.spark.TaskContext$;
 import org.apache.spark.broadcast.Broadcast;
 import org.apache.spark.rdd.RDD;
 import org.apache.spark.serializer.SerializerInstance;
+import scala.Tuple2;
 import scala.collection.Iterator;
 import scala.collection.immutable.Seq;
 import scala.jdk.javaapi.CollectionConverters;
@@ -177,8 +180,19 @@ final class WorkerRdd<E> extends RDD<Integer> {
   /** Hadoop's readers overwrite one object with each row; a partition may have several readers. */
   private static boolean isOneObject(List<?> rows) {
     long repeats =
-        IntStream.range(1, rows.size()).filter(i -> rows.get(i) == rows.get(i - 1)).count();
+        IntStream.range(1, rows.size())
+            .filter(i -> content(rows.get(i)) == content(rows.get(i - 1)))
+            .count();
     return repeats > 0 && repeats >= 0.95 * (rows.size() - 1);
+  }
+
+  /** Spark puts the reader's key and value into a new pair for each row. */
+  private static Object content(Object row) {
+    return row instanceof Tuple2<?, ?> pair
+            && pair._2() instanceof Writable value
+            && !(value instanceof NullWritable)
+        ? value
+        : row;
   }
 
   private E copy(E row, SerializerInstance serializer) {

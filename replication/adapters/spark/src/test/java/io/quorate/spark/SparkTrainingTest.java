@@ -27,6 +27,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+import org.apache.hadoop.io.DoubleWritable;
 import org.apache.spark.Partition;
 import org.apache.spark.SparkConf;
 import org.apache.spark.SparkEnv;
@@ -37,6 +39,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import scala.Tuple2;
 import scala.reflect.ClassTag;
 
 class SparkTrainingTest {
@@ -361,6 +364,65 @@ class SparkTrainingTest {
               return reused;
             });
     assertThat(train(overwritten).parameters()).containsExactly(train(data).parameters());
+  }
+
+  @Test
+  void pairs_around_one_hadoop_value_do_not_all_become_the_last_row() {
+    JavaRDD<Tuple2<Integer, DoubleWritable>> pairs =
+        spark
+            .parallelize(rows(), SHARDS)
+            .mapPartitions(
+                rows -> {
+                  DoubleWritable reused = new DoubleWritable();
+                  return Stream.iterate(0, row -> row + 1)
+                      .limit(100)
+                      .map(
+                          row -> {
+                            reused.set(row);
+                            return new Tuple2<>(row, reused);
+                          })
+                      .iterator();
+                });
+    Job<Tuple2<Integer, DoubleWritable>> job = new OnPairs();
+
+    assertThatThrownBy(
+            () ->
+                SparkTraining.run(
+                    pairs,
+                    job,
+                    node ->
+                        TrainingMaster.builder(node, job.options(), Optimizer.sgd(0.5))
+                            .initial(new float[3])
+                            .steps(2)))
+        .hasStackTraceContaining("map each scala.Tuple2 to a new object");
+  }
+
+  private record OnPairs() implements Job<Tuple2<Integer, DoubleWritable>> {
+    private static final long serialVersionUID = 1;
+
+    @Override
+    public TrainingOptions options() {
+      return new Regression().options();
+    }
+
+    @Override
+    public int parameters() {
+      return 3;
+    }
+
+    @Override
+    public int batchSize() {
+      return BATCH;
+    }
+
+    @Override
+    public Gradient<Tuple2<Integer, DoubleWritable>> gradient() {
+      return (parameters, rows, sum, context) ->
+          Regression.gradient(
+              parameters,
+              rows.stream().map(row -> new double[] {row._2().get(), 0, 0}).toList(),
+              sum);
+    }
   }
 
   @Test
