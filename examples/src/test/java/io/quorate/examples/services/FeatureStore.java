@@ -1,11 +1,11 @@
 package io.quorate.examples.services;
 
-import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.topic.ReplicatedTopics;
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.core.*;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.*;
-import io.quorate.replication.Versioned;
 import io.quorate.replication.quorum.*;
 import java.nio.file.Files;
 import java.time.*;
@@ -41,41 +41,39 @@ final class FeatureStore {
   record Row(Map<Feature, Double> values, Optional<Duration> age) {}
 
   final MessageBus bus;
-  private final QuorumStore<String, String> days;
+  private final ShardedStore<String, String> days;
 
-  FeatureStore(Environment node, List<NodeId> members) {
-    bus = ReplicatedTopics.open(Raft.open(node), "events", members);
-    Placement placement = Placement.everywhere(1, members);
-    QuorumOptions files = QuorumOptions.in("features");
-    days = QuorumStore.open(node, placement, Codec.STRING, Codec.STRING, files).join();
+  FeatureStore(Cluster node) {
+    bus = node.topics();
+    days = node.sharded("days", Codec.STRING, Codec.STRING, ShardOptions.forNodes(3));
   }
 
   private static String key(String customer, Instant time) {
     return customer + "/" + LocalDate.ofInstant(time, ZoneOffset.UTC);
   }
 
-  /** Adds an order to its day, once. The topic delivers the orders of a customer one by one. */
+  /** Adds an order to its day, once, even if two subscribers handle the customer at a time. */
   void add(Delivery delivery) {
     String line = delivery.message().text();
     String key = key(delivery.message().key().orElseThrow(), Order.parse(line).time());
-    String day = days.get(key).join().value().orElse("");
-    if (day.lines().noneMatch(line::equals)) {
-      days.put(key, day + line + "\n").join();
-    }
+    days.update(key, day -> withLine(day.orElse(""), line)).join();
+  }
+
+  private static String withLine(String day, String line) {
+    return day.lines().anyMatch(line::equals) ? day : day + line + "\n";
   }
 
   /** The features of a customer as they were just before {@code time}. */
   Row at(String customer, Instant time) {
     Instant start = time.minus(Duration.ofDays(WINDOW_DAYS));
-    List<String> keys =
+    var reads =
         IntStream.rangeClosed(0, WINDOW_DAYS)
-            .mapToObj(day -> key(customer, start.plus(Duration.ofDays(day))))
+            .mapToObj(day -> days.get(key(customer, start.plus(Duration.ofDays(day)))))
             .toList();
     List<Order> orders =
-        days.getAll(keys).join().values().stream()
-            .map(Versioned::value)
-            .flatMap(Optional::stream)
-            .flatMap(String::lines)
+        reads.stream()
+            .flatMap(read -> read.join().stream())
+            .flatMap(day -> day.value().lines())
             .map(Order::parse)
             .filter(order -> !order.time().isBefore(start) && order.time().isBefore(time))
             .toList();
@@ -86,9 +84,9 @@ final class FeatureStore {
   }
 
   public static void main(String... args) throws Exception {
-    List<Environment> nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
-    List<NodeId> members = nodes.stream().map(Environment::self).toList();
-    var stores = nodes.stream().map(node -> new FeatureStore(node, members)).toList();
+    List<Cluster> nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
+    var stores = nodes.stream().map(FeatureStore::new).toList();
+    nodes.forEach(node -> node.ready().join());
     MessageBus bus = stores.get(0).bus;
     bus.create("orders", TopicOptions.of(TopicKind.DURABLE)).join();
     for (FeatureStore store : stores) {
@@ -108,6 +106,6 @@ final class FeatureStore {
     for (String order : List.of(first, second)) { // what was known before each order
       System.out.println("for training: " + any.at("ada", Order.parse(order).time()));
     }
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
   }
 }

@@ -2,6 +2,8 @@ package io.quorate.examples.readme.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
@@ -9,18 +11,13 @@ import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
-import io.quorate.replication.Versioned;
-import io.quorate.replication.quorum.Placement;
-import io.quorate.replication.quorum.QuorumOptions;
-import io.quorate.replication.quorum.QuorumStore;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 
 /** One node with a topic of orders, and a store with the orders of each customer and day. */
-public abstract class Features extends Profiles {
+public abstract class Features extends OneNodeCluster {
   private static final String ORDER = "order-1,2026-03-02T12:00:00Z,30";
 
   /** An order of a customer. */
@@ -28,17 +25,12 @@ public abstract class Features extends Profiles {
 
   protected final MessageBus bus =
       MessageBus.open(environment, Broker.openInMemory(environment, "main"), BusOptions.defaults());
-  protected final QuorumStore<String, String> days =
-      QuorumStore.open(
-              environment,
-              Placement.everywhere(1, List.of(n1)),
-              Codec.STRING,
-              Codec.STRING,
-              QuorumOptions.in("features"))
-          .join();
+  protected final ShardedStore<String, String> days =
+      cluster.sharded("days", Codec.STRING, Codec.STRING, ShardOptions.forNodes(1));
 
   /** Publishes an order twice. */
   protected Features() {
+    cluster.ready().join();
     bus.create("orders", TopicOptions.of(TopicKind.DURABLE)).join();
     bus.publish("orders", Message.of(ORDER).withKey("ada")).join();
     bus.publish("orders", Message.of(ORDER).withKey("ada")).join();
@@ -59,9 +51,7 @@ public abstract class Features extends Profiles {
       groups = bus.topics("orders").join().get(0).groups();
     }
     if (!groups.isEmpty()) {
-      assertThat(days.get("ada/2026-03-02").join())
-          .extracting(Versioned::value)
-          .isEqualTo(Optional.of(ORDER + "\n"));
+      assertThat(days.get("ada/2026-03-02").join()).map(day -> day.value()).contains(ORDER + "\n");
     }
     super.after();
   }
