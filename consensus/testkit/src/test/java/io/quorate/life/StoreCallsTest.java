@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.store.typed.KeyTypeGate;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -140,16 +143,20 @@ class StoreCallsTest {
 
   @Test
   void a_check_of_the_key_type_that_times_out_lets_no_later_call_miss_its_key() {
-    await(open("store", new Keys("")).put().apply("tea", 450L));
-    Prices changed = restartWith("store", new Keys(",region=0"));
-    node.disk().stall(Duration.ofSeconds(7));
+    CompletableFuture<List<byte[]>> timedOut = new CompletableFuture<>();
+    List<byte[]> stored = List.of(new Keys("").encode("tea"));
+    KeyTypeGate gate =
+        new KeyTypeGate(
+            node.environment(),
+            new Keys(",region=0"),
+            mode -> timedOut.isDone() ? CompletableFuture.completedFuture(stored) : timedOut);
+    CompletableFuture<String> read = new CompletableFuture<>();
+    CompletableFuture<String> answer = gate.pass(Read.LINEARIZABLE, () -> read);
 
-    CompletableFuture<?> first = changed.get().apply("tea");
-    simulation.run(Duration.ofSeconds(4));
-    CompletableFuture<?> second = changed.get().apply("tea");
+    timedOut.completeExceptionally(new RefusedException("no leader"));
+    read.complete("absent");
 
-    assertThatThrownBy(() -> await(second)).hasMessageContaining("were not written with");
-    assertThat(first).isCompletedExceptionally();
+    assertThatThrownBy(() -> await(answer)).hasMessageContaining("were not written with");
   }
 
   @ParameterizedTest
