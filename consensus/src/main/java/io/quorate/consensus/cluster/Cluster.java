@@ -572,7 +572,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
   /**
    * Closes this node, as closing its environment does. The node reports that it is not ready, runs
    * the application's {@linkplain Environment#onClose hooks}, and lets jobs and deliveries finish.
-   * It then closes its stores, releases its locks, and hands over leadership. May be called twice.
+   * It then closes its stores, and hands over leadership. A lock that is still held expires. May be
+   * called twice.
    */
   @Override
   public void close() {

@@ -21,10 +21,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Probes the initial members (initial members) that are not connected, so that an initial member
- * with an empty disk learns of its cluster before it may bootstrap another. The handshake carries
- * the cluster id; requests and answers are empty. Voters always probe, and learners probe while
- * they have no leader. Owned by the scope.
+ * Probes the initial members that are not connected, so that an initial member with an empty disk
+ * learns of its cluster before it may bootstrap another. The handshake carries the cluster id;
+ * requests and answers are empty. Voters always probe, and learners probe while they have no
+ * leader. Owned by the scope.
  */
 final class InitialMemberProber implements Responder<byte[], byte[]> {
   private static final String SERVICE = "quorate.founders";
