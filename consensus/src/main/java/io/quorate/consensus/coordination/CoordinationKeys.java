@@ -35,8 +35,8 @@ final class CoordinationKeys implements InternalKeyCodec {
    */
   private static final Pattern BOUND = Pattern.compile("catalog/(entry|receipt|level)/");
 
-  /** Restoring these would take a lock from its holder, or grant permits twice. */
-  private static final Pattern GRANTED = Pattern.compile("(owner|semaphore|limit)/");
+  /** Restoring these would take a lock or a permit from its holder. */
+  private static final Pattern GRANTED = Pattern.compile("(owner|semaphore)/");
 
   /** Covers a kind and a name. */
   private static final int MAX_PREFIX_BYTES = 160;
