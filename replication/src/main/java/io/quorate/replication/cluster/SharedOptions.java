@@ -92,13 +92,17 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
     return new SharedOptions(directory, numbers);
   }
 
-  /** Stores these options in the background, until that succeeds or {@code scope} closes. */
-  public void publish(ClusterNode cluster, String valueName, Scope scope) {
-    publish(cluster, valueName, scope, former -> this);
+  /**
+   * Stores these options in the background, until that succeeds or {@code scope} closes.
+   *
+   * @return true if no node has stored options before, which means that the store is new
+   */
+  public CompletableFuture<Boolean> publish(ClusterNode cluster, String valueName, Scope scope) {
+    return publish(cluster, valueName, scope, former -> this);
   }
 
   /** As the other method, but stores the result of {@code merge} if there are former options. */
-  public void publish(
+  public CompletableFuture<Boolean> publish(
       ClusterNode cluster, String valueName, Scope scope, UnaryOperator<SharedOptions> merge) {
     AgreedValue<byte[]> value = cluster.agreed(valueName);
 
@@ -114,10 +118,14 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
                           found.map(its -> merge.apply(decode(its.value()))).orElse(this).encode();
                       return scope.isClosed()
                               || found.filter(its -> Arrays.equals(its.value(), bytes)).isPresent()
-                          ? CompletableFuture.completedFuture(true)
-                          : value.compareAndSet(
-                              found.map(AgreedValue.Version::version).orElse(0L), bytes);
+                          ? CompletableFuture.completedFuture(false)
+                          : value
+                              .compareAndSet(
+                                  found.map(AgreedValue.Version::version).orElse(0L), bytes)
+                              .thenApply(stored -> stored && found.isEmpty());
                     });
-    BackgroundFailureLogger.watch(scope, "share the options", scope.repeat(attempt, INSISTING));
+    CompletableFuture<Boolean> published = scope.repeat(attempt, INSISTING);
+    BackgroundFailureLogger.watch(scope, "share the options", published);
+    return published;
   }
 }

@@ -195,11 +195,15 @@ public final class StoreHost {
         .thenCompose(checked -> opening.get());
   }
 
-  /** Publishes the application's options, with which other nodes maintain the store. */
-  public void share(ClusterNode cluster, SharedOptions options) {
-    if (!isForMaintenance()) {
-      options.publish(cluster, valueName("options"), scope);
-    }
+  /**
+   * Publishes the application's options, with which other nodes maintain the store.
+   *
+   * @return true if this node is the first to open the store
+   */
+  public CompletableFuture<Boolean> share(ClusterNode cluster, SharedOptions options) {
+    return isForMaintenance()
+        ? CompletableFuture.completedFuture(false)
+        : options.publish(cluster, valueName("options"), scope);
   }
 
   /** Holds calls until the store can serve them. */

@@ -162,7 +162,7 @@ final class EventualNode implements MemberListExchange.Steps, StoreHost.Node {
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::shutdown);
     calls.explainLateness(this::reasonForLateness);
     table.store().onFailure(failure -> calls.failAll("the disk has failed", failure));
-    if (table.isUsed()) {
+    if (table.isUsed() || identity.diskState() == Repair.DiskState.CAUGHT_UP) {
       firstSync.open();
     } else {
       BackgroundFailureLogger.watch(scope, "sync", scope.repeat(this::synced, INSISTING));
@@ -572,6 +572,13 @@ final class EventualNode implements MemberListExchange.Steps, StoreHost.Node {
         : first.thenCompose(
             cell ->
                 cell.isPresent() ? first : firstSync.pass(call).thenCompose(open -> table.read(key)));
+  }
+
+  /** The other members of a new store have no data, and may open it only seconds later. */
+  void skipFirstSyncIf(boolean isNewStore) {
+    if (isNewStore) {
+      scope.offer(firstSync::open);
+    }
   }
 
   /** Completes once a scan may begin; see {@link FirstSyncGate}. */

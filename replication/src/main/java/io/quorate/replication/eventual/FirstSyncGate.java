@@ -6,9 +6,9 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Holds the reads that would report keys as absent on a disk that began empty, until its first
- * sync. Their callers might otherwise overwrite these keys on all members. Owned by the store's
- * loop; any thread may call {@link #isOpen}.
+ * Holds the reads that would report keys as absent on a new disk, until its first sync. Their
+ * callers might otherwise overwrite these keys on all members. Owned by the store's loop; any
+ * thread may call {@link #isOpen}.
  */
 final class FirstSyncGate {
   private final Set<CompletableFuture<Void>> waiting = new LinkedHashSet<>();

@@ -117,15 +117,18 @@ abstract class MemberStore<K, V> implements Lifecycle {
             .with("repairIntervalNanos", StoreCallRunner.nanosOf(options.repairInterval()));
     Supplier<CompletableFuture<EventualNode>> opening =
         () -> {
-          host.share(cluster, shared);
-          return EventualNode.open(
-              environment,
-              List.of(),
-              listed,
-              host::generation,
-              options,
-              kind,
-              host.isForMaintenance());
+          CompletableFuture<Boolean> isNew = host.share(cluster, shared);
+          CompletableFuture<EventualNode> files =
+              EventualNode.open(
+                  environment,
+                  List.of(),
+                  listed,
+                  host::generation,
+                  options,
+                  kind,
+                  host.isForMaintenance());
+          files.thenAcceptBoth(isNew, EventualNode::skipFirstSyncIf);
+          return files;
         };
     host.begin(
         host.claim().whenFree(() -> host.inOwnDirectory(opening)), this::opened, this::checkKeys);

@@ -109,6 +109,21 @@ class ReadyTest {
   }
 
   @Test
+  void a_restarted_member_of_an_empty_store_answers_at_once_while_a_peer_is_down() {
+    try (var cluster = EventualCluster.ofTexts(4, 3, 3)) {
+      cluster.await(cluster.store(0).ready());
+      cluster.simulation.run(Duration.ofSeconds(1));
+      cluster.nodes.get(1).kill();
+      cluster.nodes.get(0).stop();
+      cluster.nodes.get(0).restart();
+
+      var absent = cluster.store(0).get("absent");
+
+      assertThat(cluster.simulation.await(absent, Duration.ofMillis(100)).value()).isEmpty();
+    }
+  }
+
+  @Test
   void all_nodes_of_a_new_cluster_become_ready() {
     try (var cluster = EventualCluster.ofTexts(3, 3, 3)) {
       for (int node = 0; node < 3; node++) {
