@@ -35,9 +35,14 @@ public final class LevelProbe {
    * serve 0.3.0 alone, which probes for levels 2 and 3 on an application's own transport.
    */
   public static boolean answer(Request request) {
+    return answer(request, EndpointCarrier.NEWEST_LEVEL);
+  }
+
+  /** As {@link #answer(Request)}, for a simulated node whose newest level is {@code level}. */
+  public static boolean answer(Request request, int level) {
     boolean isProbe = request.payload().length == 1 && request.payload()[0] == MARK;
     if (isProbe) {
-      request.respond(new byte[] {MARK, EndpointCarrier.NEWEST_LEVEL});
+      request.respond(new byte[] {MARK, (byte) level});
     }
     return isProbe;
   }

@@ -4,10 +4,12 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.remote.LevelProbe;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.failure.NoServiceException;
 import io.quorate.core.transport.failure.NotListeningException;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -151,12 +153,22 @@ final class SimEndpoint implements Endpoint {
     fire(
         () -> {
           try {
-            handler.onRequest(request);
+            if (!answersAsOlderRelease(request)) {
+              handler.onRequest(request);
+            }
           } catch (RuntimeException e) {
             request.fail("the handler failed: " + e);
             throw e;
           }
         });
+  }
+
+  /** The handler would answer a probe with the level of this release. */
+  private boolean answersAsOlderRelease(SimRequest request) {
+    int level = transport.node().highestVersion();
+    return level >= EndpointCarrier.LOWEST_LEVEL
+        && level < EndpointCarrier.NEWEST_LEVEL
+        && LevelProbe.answer(request, level);
   }
 
   void tell(BiConsumer<Handler, NodeId> notice, NodeId peer) {

@@ -125,6 +125,10 @@ public final class SimNode<T> {
     highestVersion = highest;
   }
 
+  int highestVersion() {
+    return highestVersion;
+  }
+
   int lowestVersion() {
     return lowestVersion;
   }
