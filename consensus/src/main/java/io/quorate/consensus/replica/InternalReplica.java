@@ -87,6 +87,9 @@ public interface InternalReplica<C, R> {
    */
   void damaged(CorruptionException damage);
 
+  /** Returns whether any command of this node still waits for its result. Thread-safe. */
+  boolean hasPendingCommands();
+
   /** The bytes of this node's commands that may be in flight; further ones wait. Thread-safe. */
   long windowBytes();
 

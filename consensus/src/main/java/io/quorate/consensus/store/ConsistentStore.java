@@ -21,7 +21,7 @@ import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.access.ViewAccess;
 import io.quorate.consensus.store.lease.KeptRegistration;
 import io.quorate.consensus.store.lease.KeptValues;
-import io.quorate.consensus.store.lease.LeaseRenewal;
+import io.quorate.consensus.store.lease.LeaseWriter;
 import io.quorate.consensus.store.lease.LockAcquisition;
 import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.KeyFilter;
@@ -569,7 +569,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   public CompletableFuture<Kept> keep(K key, V value, Duration ttl) {
     StoreMutation change = kept(key, value, ttl);
     CompletableFuture<Kept> written =
-        LeaseRenewal.write(access, kept, List.of(), List.of(change))
+        LeaseWriter.write(access, kept, List.of(), List.of(change))
             .thenApply(attempt -> attempt.taken().orElseThrow());
     return ResourceClaim.of(environment(), written, Kept::close);
   }
@@ -590,14 +590,11 @@ public final class ConsistentStore<K, V> implements Lifecycle {
             1,
             StoreService.of(environment()).newCallerId(),
             0,
-            !timeout.isZero());
-    return new LockAcquisition<Kept>(access, turn, countable, () -> keepIfAbsent(change))
+            !timeout.isZero(),
+            kept.fitsTakeover(change) ? TurnRequest.Answer.TAKE_OVER : TurnRequest.Answer.GO);
+    return new LockAcquisition<Kept>(
+            access, turn, countable, reply -> LeaseWriter.take(access, kept, change, reply))
         .begin();
-  }
-
-  private CompletableFuture<LockAcquisition.Attempt<Kept>> keepIfAbsent(StoreMutation change) {
-    KeyCondition absent = new KeyCondition(change.key(), KeyCondition.Kind.ABSENT, 0);
-    return LeaseRenewal.write(access, kept, List.of(absent), List.of(change));
   }
 
   /**

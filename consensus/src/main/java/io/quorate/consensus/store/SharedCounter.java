@@ -4,11 +4,14 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.lease.LockAcquisition;
+import io.quorate.consensus.store.lease.LockAcquisition.Attempt;
+import io.quorate.consensus.store.state.CounterAddition;
 import io.quorate.consensus.store.state.KeyCondition;
-import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMutation;
 import io.quorate.consensus.store.state.StoreRecord;
+import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.OperationException;
@@ -18,8 +21,6 @@ import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.future.FailureInspector;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -28,8 +29,8 @@ import java.util.concurrent.CompletionException;
 /**
  * A number to which all processes can add.
  *
- * <p>Additions of one process are collected while earlier ones are in progress, and the processes
- * take turns. Each addition is applied at most once: if a future fails with {@link
+ * <p>Additions of one process are collected while earlier ones are in progress, and share a
+ * command. Each addition is applied at most once: if a future fails with {@link
  * io.quorate.core.IndeterminateException}, the addition may have been applied. Thread-safe.
  */
 public final class SharedCounter {
@@ -40,18 +41,19 @@ public final class SharedCounter {
   private final StoreAccess access;
   private final byte[] key;
 
-  /** Identifies the line of the counter; never written. */
-  private final KeyFilter line;
-
   /** Guarded by this, as is {@link #adding}. */
-  private List<Addition> waiting = new ArrayList<>();
+  private AdditionBatch waiting = new AdditionBatch();
 
   private boolean adding;
 
-  /** The last known value, or null. Owned by the batch in progress. */
-  private Value last;
+  /** True once the log allows additions. Owned by the batch in progress, as are the next fields. */
+  private boolean addsDirectly;
 
-  private record Addition(long amount, ReplyFuture<Long> sum) {}
+  /** The value that the last addition has found. It only decides which additions overflow. */
+  private long expected;
+
+  /** The value after the last conditional write, or null. */
+  private Value last;
 
   /** A value of the counter in the log {@code logId}; the version is 0 if there is none. */
   private record Value(long logId, long version, long sum) {}
@@ -66,7 +68,6 @@ public final class SharedCounter {
     this.environment = access.environment();
     this.access = access;
     this.key = key;
-    this.line = new KeyFilter(Arrays.copyOf(key, key.length + 1), true);
   }
 
   /**
@@ -90,13 +91,13 @@ public final class SharedCounter {
    */
   public CompletableFuture<Long> add(long amount) {
     ReplyFuture<Long> sum = new ReplyFuture<>(environment);
-    List<Addition> batch;
+    AdditionBatch batch;
     synchronized (this) {
       if (waiting.size() >= MAX_WAITING) {
         sum.settle(null, new RefusedException(MAX_WAITING + " additions are already waiting"));
         return sum;
       }
-      waiting.add(new Addition(amount, sum));
+      waiting.add(amount, sum);
       if (adding) {
         return sum;
       }
@@ -108,48 +109,97 @@ public final class SharedCounter {
   }
 
   /** Guarded by this. */
-  private List<Addition> take() {
-    List<Addition> batch = waiting;
-    waiting = new ArrayList<>();
+  private AdditionBatch take() {
+    AdditionBatch batch = waiting;
+    waiting = new AdditionBatch();
     return batch;
   }
 
-  private void add(List<Addition> batch) {
-    TurnRequest turn =
-        new TurnRequest(line, 1, 1, StoreService.of(environment).newCallerId(), 0, true);
-    ReplyFuture.asStep(
-            environment,
-            () -> new LockAcquisition<End>(access, turn, TIMEOUT, () -> attempt(batch)).begin())
+  private void add(AdditionBatch batch) {
+    if (!addsDirectly) {
+      addInTurn(batch, TIMEOUT);
+      return;
+    }
+    long beganNanos = environment.clock().monotonicNanos();
+    ReplyFuture.asStep(environment, () -> submitAddition(batch))
         .whenComplete(
-            (end, error) -> {
-              access.decline(turn);
-              if (error != null) {
-                fail(batch, error);
-              } else if (end.isEmpty()) {
-                fail(batch, new RefusedException("addition not started within " + TIMEOUT));
-              } else if (end.get().failure() != null) {
-                fail(batch, end.get().failure());
+            (attempt, error) -> {
+              Optional<End> end = error == null ? attempt.taken() : Optional.empty();
+              Duration left = TIMEOUT.minusNanos(environment.clock().monotonicNanos() - beganNanos);
+              if (end.isEmpty() && !left.isNegative()) {
+                addInTurn(batch, left);
+              } else {
+                finish(batch, end, error);
               }
-              next();
             });
   }
 
-  private static void fail(List<Addition> batch, Throwable failure) {
-    batch.forEach(addition -> addition.sum.settle(null, failure));
+  /** Waits in the counter's line, and repeats attempts that have had no effect. */
+  private void addInTurn(AdditionBatch batch, Duration timeout) {
+    long id = StoreService.of(environment).newCallerId();
+    TurnRequest turn =
+        new TurnRequest(CounterAddition.lineOf(key), 1, 1, id, 0, true, TurnRequest.Answer.ADD);
+    ReplyFuture.asStep(
+            environment,
+            () ->
+                new LockAcquisition<End>(access, turn, timeout, reply -> attempt(batch, reply))
+                    .begin())
+        .whenComplete(
+            (end, error) -> {
+              access.decline(turn);
+              finish(batch, end, error);
+            });
+  }
+
+  private void finish(AdditionBatch batch, Optional<End> end, Throwable error) {
+    if (error != null) {
+      batch.fail(error);
+    } else if (end.isEmpty()) {
+      batch.fail(new RefusedException("addition not started within " + TIMEOUT));
+    } else if (end.get().failure() != null) {
+      batch.fail(end.get().failure());
+    }
+    next();
   }
 
   private void next() {
-    List<Addition> batch;
+    AdditionBatch batch;
     synchronized (this) {
       batch = take();
-      adding = !batch.isEmpty();
+      adding = batch.size() > 0;
     }
-    if (!batch.isEmpty()) {
+    if (batch.size() > 0) {
       add(batch);
     }
   }
 
-  private CompletableFuture<LockAcquisition.Attempt<End>> attempt(List<Addition> batch) {
+  private CompletableFuture<Attempt<End>> attempt(AdditionBatch batch, TurnReply reply) {
+    addsDirectly |= reply.answer() == TurnRequest.Answer.ADD;
+    return addsDirectly ? submitAddition(batch) : readAndWrite(batch);
+  }
+
+  private CompletableFuture<Attempt<End>> submitAddition(AdditionBatch batch) {
+    return access
+        .submit(batch.combine(expected).to(key), result -> result)
+        .handle(
+            (result, error) ->
+                error == null ? added(batch, result) : failed(FailureInspector.cause(error)));
+  }
+
+  private Attempt<End> added(AdditionBatch batch, StoreResult result) {
+    if (result.held() && result.counted().isEmpty()) {
+      return ended(new IllegalStateException("the counter's value has fewer than 8 bytes"));
+    }
+    expected = result.counted().orElse(expected);
+    if (result.effective() == 0) {
+      return new Attempt<>(Optional.empty(), result.version());
+    }
+    batch.settle(expected);
+    return ended(null);
+  }
+
+  /** Adds with the commands of 0.3.0, until the log records that all members know additions. */
+  private CompletableFuture<Attempt<End>> readAndWrite(AdditionBatch batch) {
     CompletableFuture<Value> before =
         last != null
             ? CompletableFuture.completedFuture(last)
@@ -160,19 +210,8 @@ public final class SharedCounter {
     return before.thenCompose(value -> write(batch, value));
   }
 
-  private CompletableFuture<LockAcquisition.Attempt<End>> write(
-      List<Addition> batch, Value before) {
-    List<Long> sums = new ArrayList<>(batch.size());
-    long sum = before.sum;
-    for (Addition addition : batch) {
-      try {
-        sum = Math.addExact(sum, addition.amount);
-        sums.add(sum);
-      } catch (ArithmeticException e) {
-        sums.add(null);
-      }
-    }
-    long after = sum;
+  private CompletableFuture<Attempt<End>> write(AdditionBatch batch, Value before) {
+    long after = before.sum + batch.combine(before.sum).amount();
     KeyCondition unchanged =
         before.version == 0
             ? new KeyCondition(key, KeyCondition.Kind.ABSENT, 0)
@@ -191,32 +230,24 @@ public final class SharedCounter {
               }
               if (!result.held()) {
                 last = null;
-                return new LockAcquisition.Attempt<End>(Optional.empty(), result.version());
+                return new Attempt<End>(Optional.empty(), result.version());
               }
               last = new Value(before.logId, result.version(), after);
-              settle(batch, sums);
-              return new LockAcquisition.Attempt<>(Optional.of(new End(null)), result.version());
+              batch.settle(before.sum);
+              return ended(null);
             });
   }
 
   /** An attempt that may have had an effect is not repeated. */
-  private static LockAcquisition.Attempt<End> failed(Throwable failure) {
+  private static Attempt<End> failed(Throwable failure) {
     if (failure instanceof OperationException known && !known.mayHaveTakenEffect()) {
       throw new CompletionException(failure);
     }
-    return new LockAcquisition.Attempt<>(Optional.of(new End(failure)), 0);
+    return ended(failure);
   }
 
-  private static void settle(List<Addition> batch, List<Long> sums) {
-    for (int i = 0; i < batch.size(); i++) {
-      Long sum = sums.get(i);
-      Throwable failure =
-          sum == null
-              ? new ArithmeticException(
-                  "the sum and " + batch.get(i).amount + " does not fit a long")
-              : null;
-      batch.get(i).sum.settle(sum, failure);
-    }
+  private static Attempt<End> ended(Throwable failure) {
+    return new Attempt<>(Optional.of(new End(failure)), 0);
   }
 
   private static Value value(long logId, StoreRecord record) {

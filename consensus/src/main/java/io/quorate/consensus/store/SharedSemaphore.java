@@ -6,7 +6,7 @@ import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.lease.KeptValues;
 import io.quorate.consensus.store.lease.LeaseHandoffWait;
-import io.quorate.consensus.store.lease.LeaseRenewal;
+import io.quorate.consensus.store.lease.LeaseWriter;
 import io.quorate.consensus.store.lease.LockAcquisition;
 import io.quorate.consensus.store.lease.ScopedResourceUse;
 import io.quorate.consensus.store.state.KeyCondition;
@@ -135,7 +135,7 @@ public final class SharedSemaphore {
                       outcome.taken().ifPresent(granted);
                       return outcome;
                     });
-    return new LockAcquisition<>(access, turn, countable, attempt).begin();
+    return new LockAcquisition<>(access, turn, countable, reply -> attempt.get()).begin();
   }
 
   /** Chooses again, up to {@code retries} times, if another caller has taken a chosen permit. */
@@ -175,7 +175,7 @@ public final class SharedSemaphore {
     byte[] value = store.encodeValue(owner);
     List<StoreMutation> changes =
         keys.stream().map(key -> new StoreMutation(key, value, ttlMillis)).toList();
-    return LeaseRenewal.write(access, keptValues, absent, changes);
+    return LeaseWriter.write(access, keptValues, absent, changes);
   }
 
   private static CompletableFuture<LockAcquisition.Attempt<Kept>> notTaken(long index) {

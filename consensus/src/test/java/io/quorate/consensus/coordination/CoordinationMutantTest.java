@@ -53,8 +53,8 @@ class CoordinationMutantTest {
             mutant(
                 "permits are taken without a condition",
                 "store.SharedSemaphore",
-                "LeaseRenewal.write(access, keptValues, absent, changes)",
-                "LeaseRenewal.write(access, keptValues, List.of(), changes)"),
+                "LeaseWriter.write(access, keptValues, absent, changes)",
+                "LeaseWriter.write(access, keptValues, List.of(), changes)"),
             "sharing",
             "parts held"),
         new Bug(
@@ -71,6 +71,14 @@ class CoordinationMutantTest {
                 "store.SharedCounter",
                 "new StoreCommand(List.of(unchanged),",
                 "new StoreCommand(List.of(),"),
+            "countingBesideOlderMember",
+            "is new"),
+        new Bug(
+            mutant(
+                "additions take their sums from the value that the process saw last",
+                "store.SharedCounter",
+                "expected = result.counted().orElse(expected);",
+                ""),
             "counting",
             "is new"),
         new Bug(

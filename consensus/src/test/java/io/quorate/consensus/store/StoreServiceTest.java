@@ -4,19 +4,30 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.store.access.StoreService;
+import io.quorate.consensus.store.state.CounterAddition;
+import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.consensus.store.state.ReleasedValue;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.StoreMachineTest;
 import io.quorate.consensus.store.state.StoreMutation;
 import io.quorate.consensus.store.state.StoreQueryCodec;
+import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
 
 /** The messages between members and guests of different releases must not change. */
@@ -40,7 +51,82 @@ class StoreServiceTest {
             TurnRequest.Answer.GO,
             TurnRequest.Answer.TAKEN,
             TurnRequest.Answer.AGAIN,
-            TurnRequest.Answer.COMPETE);
+            TurnRequest.Answer.COMPETE,
+            TurnRequest.Answer.ADD,
+            TurnRequest.Answer.TAKE_OVER);
+  }
+
+  @Test
+  void a_shortcut_follows_the_turn_of_earlier_releases() {
+    TurnRequest turn = new TurnRequest(KEY, 1, 1, 7, 0, true, TurnRequest.Answer.TAKE_OVER);
+    byte[] request = turn.request(new ByteWriter());
+
+    assertThat(hex(request))
+        .isEqualTo("01046c6f636b" + "0101" + "0000000000000007" + "0001" + "05");
+    assertThat(TurnRequest.read(new ByteReader(request)).shortcut()).isEqualTo(turn.shortcut());
+  }
+
+  @Test
+  void replies_to_turns_have_these_bytes() {
+    TurnReply takeover =
+        new TurnReply(TurnRequest.Answer.TAKE_OVER, Optional.of(new ReleasedValue(300, 4)), true);
+
+    assertThat(hex(TurnReply.of(TurnRequest.Answer.GO).encode())).isEqualTo("00");
+    assertThat(hex(TurnReply.of(TurnRequest.Answer.ADD).encode())).isEqualTo("04");
+    assertThat(hex(takeover.encode())).isEqualTo("05" + "ac0204" + "01");
+    assertThat(TurnReply.decode(takeover.encode(), null)).isEqualTo(takeover);
+  }
+
+  @Test
+  void an_addition_and_its_result_have_these_bytes() {
+    byte[] command = StoreCommand.CODEC.encode(new CounterAddition(5, -1, 9).to(bytes("a")));
+    StoreResult result = new StoreResult(true, 3, 1, OptionalLong.of(2));
+
+    assertThat(hex(command))
+        .isEqualTo("0100" + "01030161" + "0000000000000005ffffffffffffffff0000000000000009" + "00");
+    assertThat(StoreCommand.CODEC.encode(StoreCommand.CODEC.decode(command))).isEqualTo(command);
+    assertThat(hex(StoreResult.CODEC.encode(result))).isEqualTo("010301" + "0000000000000002");
+    assertThat(StoreResult.CODEC.decode(StoreResult.CODEC.encode(result))).isEqualTo(result);
+    assertThat(hex(StoreResult.CODEC.encode(new StoreResult(true, 3, 1)))).isEqualTo("010301");
+  }
+
+  @Test
+  void a_snapshot_states_whether_the_log_allows_additions() throws IOException {
+    StoreMachine machine = new StoreMachine(1 << 20, Optional.empty());
+    machine.joined(StoreMachineTest.replica());
+    assertThat(hex(snapshotOf(machine))).isEqualTo("01" + "0000000000000000" + "00");
+
+    machine.apply(new Applied(1, 1, 0), CounterAddition.LEVEL_RECORD);
+    byte[] snapshot = snapshotOf(machine);
+    StoreMachine restored = new StoreMachine(1 << 20, Optional.empty());
+    restored.joined(StoreMachineTest.replica());
+    restored.restore(new ByteArrayInputStream(snapshot));
+
+    assertThat(hex(snapshot)).isEqualTo("21" + "0000000000000001" + "00");
+    assertThat(restored.allowsAdditions()).isTrue();
+  }
+
+  @Test
+  void an_addition_needs_the_rights_to_write_and_to_read() {
+    StoreMachine machine = new StoreMachine(1 << 20, Optional.empty());
+    machine.joined(StoreMachineTest.replica());
+    NodeId client = NodeId.of("web");
+    StoreCommand conditionalWrite =
+        new StoreCommand(
+            List.of(new KeyCondition(bytes("a"), KeyCondition.Kind.ABSENT, 0)),
+            List.of(new StoreMutation(bytes("a"), new byte[8], 0)),
+            List.of());
+    StoreCommand addition = new CounterAddition(1, 0, 9).to(bytes("a"));
+
+    assertThat(machine.toApply(client, StoreCommand.CODEC.encode(addition)))
+        .hasSize(2)
+        .hasSameElementsAs(machine.toApply(client, StoreCommand.CODEC.encode(conditionalWrite)));
+  }
+
+  private static byte[] snapshotOf(StoreMachine machine) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    machine.freeze().writeTo(out);
+    return out.toByteArray();
   }
 
   @Test

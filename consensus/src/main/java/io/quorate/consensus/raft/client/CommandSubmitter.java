@@ -297,6 +297,11 @@ public final class CommandSubmitter<C, R> {
     return operations.isEmpty() && !opening;
   }
 
+  /** Returns whether any submitted command has not ended. Any thread. */
+  public boolean hasPendingCommands() {
+    return operations.size() > 0;
+  }
+
   /** The bytes of commands that may be in flight; further ones wait here. Any thread. */
   public long windowBytes() {
     return ready.limitBytes();

@@ -107,6 +107,11 @@ public final class GroupClient<C, R> {
     return router;
   }
 
+  /** As {@link CommandSubmitter#hasPendingCommands}. */
+  public boolean hasPendingCommands() {
+    return commands.hasPendingCommands();
+  }
+
   /** As {@link CommandSubmitter#windowBytes}. */
   public long windowBytes() {
     return commands.windowBytes();

@@ -80,6 +80,11 @@ public final class GroupReplica<C, R> implements InternalReplica<C, R> {
   }
 
   @Override
+  public boolean hasPendingCommands() {
+    return requestRouter.hasPendingCommands();
+  }
+
+  @Override
   public long windowBytes() {
     return requestRouter.windowBytes();
   }

@@ -69,6 +69,11 @@ public final class LocalRequestRouter<C, R> implements CommandSubmitter.Routes<R
     submitter.submit(command, group.frees(command), withinNanos, answer);
   }
 
+  /** As {@link CommandSubmitter#hasPendingCommands}. */
+  boolean hasPendingCommands() {
+    return submitter.hasPendingCommands();
+  }
+
   /** As {@link CommandSubmitter#windowBytes}. */
   long windowBytes() {
     return submitter.windowBytes();

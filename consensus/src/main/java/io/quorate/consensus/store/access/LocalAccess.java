@@ -9,12 +9,14 @@ import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.consensus.store.state.RecordTable;
+import io.quorate.consensus.store.state.ReleasedValue;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.StoreQueryCodec;
 import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
@@ -207,8 +209,18 @@ public final class LocalAccess implements StoreAccess {
   }
 
   @Override
-  public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
+  public CompletableFuture<TurnReply> turn(TurnRequest turn) {
     return handler.turn(turn);
+  }
+
+  @Override
+  public CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released) {
+    return handler.handOver(key, released);
+  }
+
+  @Override
+  public boolean hasPendingCommands() {
+    return machine.replica().hasPendingCommands();
   }
 
   @Override

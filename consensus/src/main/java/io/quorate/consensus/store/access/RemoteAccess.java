@@ -7,11 +7,13 @@ import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.consensus.replica.ResultDecodingMode;
 import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.consensus.store.state.ReleasedValue;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreQueryCodec;
 import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -112,17 +114,17 @@ public final class RemoteAccess implements StoreAccess {
   }
 
   @Override
-  public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
+  public CompletableFuture<TurnReply> turn(TurnRequest turn) {
     NodeId host = pollRouter.host();
-    CompletableFuture<TurnRequest.Answer> answer = new CompletableFuture<>();
+    CompletableFuture<TurnReply> answer = new CompletableFuture<>();
     CompletableFuture<byte[]> request =
         pollRouter.request(
             turn.request(StoreService.header(StoreService.TURN, pollRouter.group())),
             TurnRequest.TIMEOUT);
     request.whenComplete(
         (bytes, error) -> {
-          TurnRequest.Answer told = TurnRequest.answer(bytes, error);
-          if (told == TurnRequest.Answer.AGAIN) {
+          TurnReply told = TurnReply.decode(bytes, error);
+          if (told.answer() == TurnRequest.Answer.AGAIN) {
             // The member may be disconnected from the others.
             pollRouter.leave(host);
           }
@@ -135,6 +137,20 @@ public final class RemoteAccess implements StoreAccess {
           }
         });
     return answer;
+  }
+
+  @Override
+  public CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released) {
+    byte[] request =
+        LockHandoverHandler.request(StoreService.RELEASED, pollRouter.group(), key, released);
+    return pollRouter
+        .request(request, LockHandoverHandler.TIMEOUT)
+        .handle(LockHandoverHandler::wasTakenOver);
+  }
+
+  @Override
+  public boolean hasPendingCommands() {
+    return client.hasPendingCommands();
   }
 
   @Override

@@ -7,10 +7,12 @@ import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.consensus.store.state.RecordTable;
+import io.quorate.consensus.store.state.ReleasedValue;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
@@ -60,7 +62,16 @@ public interface StoreAccess extends AutoCloseable {
   Registration watch(long fromIndex, KeyFilter filter, PageReader reader);
 
   /** Completes when it is the caller's turn, or with the reason why not; never fails. */
-  CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn);
+  CompletableFuture<TurnReply> turn(TurnRequest turn);
+
+  /**
+   * Offers a released lock to the next caller in its line. Completes with false unless that caller
+   * has replaced the value; never fails.
+   */
+  CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released);
+
+  /** Returns whether commands that this process has submitted still wait for their results. */
+  boolean hasPendingCommands();
 
   /**
    * The identity of the log with the newest commands; see {@link

@@ -8,11 +8,13 @@ import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.RecentChanges;
+import io.quorate.consensus.store.state.ReleasedValue;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.StoreQueryCodec;
 import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.consensus.store.state.StoreRights;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.consensus.store.state.WaitQueues;
 import io.quorate.core.EventLoop;
@@ -51,6 +53,8 @@ public final class StoreRequestHandler {
   private final StoreMachine machine;
   private final StoreService service;
   private final Scope scope;
+  private final StoreLevelRecorder level;
+  private final LockHandoverHandler handovers;
 
   /** Turns that wait at a leader, with that leader. */
   private final Map<CompletableFuture<byte[]>, NodeId> passedOn = new LinkedHashMap<>();
@@ -77,6 +81,8 @@ public final class StoreRequestHandler {
             machine.replica().environment().eventLoop(StoreService.LOOP),
             machine.replica().environment().clock(),
             "store");
+    this.level = new StoreLevelRecorder(node, machine, service.channel(), scope);
+    this.handovers = new LockHandoverHandler(id, node, service.channel(), scope);
   }
 
   public StoreRequestHandler begin() {
@@ -152,8 +158,8 @@ public final class StoreRequestHandler {
   }
 
   /** Requests a turn for this process. */
-  public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
-    CompletableFuture<TurnRequest.Answer> future = new CompletableFuture<>();
+  public CompletableFuture<TurnReply> turn(TurnRequest turn) {
+    CompletableFuture<TurnReply> future = new CompletableFuture<>();
     WaitQueues.Caller caller =
         new WaitQueues.Caller() {
           @Override
@@ -162,8 +168,8 @@ public final class StoreRequestHandler {
           }
 
           @Override
-          public void answer(TurnRequest.Answer answer) {
-            scope.execute(() -> future.complete(answer));
+          public void answer(TurnReply reply) {
+            scope.execute(() -> future.complete(reply));
           }
         };
     scope.execute(() -> route(turn, caller, true));
@@ -181,7 +187,7 @@ public final class StoreRequestHandler {
         (nothing, silence) -> {
           timeout.cancel();
           if (silence != null) {
-            request.respond(new byte[] {(byte) TurnRequest.Answer.AGAIN.ordinal()});
+            request.respond(TurnReply.of(TurnRequest.Answer.AGAIN).encode());
           }
         });
     WaitQueues.Caller caller =
@@ -192,8 +198,8 @@ public final class StoreRequestHandler {
           }
 
           @Override
-          public void answer(TurnRequest.Answer answer) {
-            request.respond(new byte[] {(byte) answer.ordinal()});
+          public void answer(TurnReply reply) {
+            request.respond(reply.encode());
             waiting.complete(null);
           }
         };
@@ -204,16 +210,19 @@ public final class StoreRequestHandler {
     RaftStatus status = node.status();
     if (node.failure().isPresent()) {
       // The caller's attempt to write will fail with the reason.
-      caller.answer(TurnRequest.Answer.COMPETE);
+      caller.answer(TurnReply.of(TurnRequest.Answer.COMPETE));
     } else if (status.role() == Role.LEADER) {
+      if (turn.shortcut() == TurnRequest.Answer.ADD) {
+        level.record();
+      }
       withState(
           replica -> replica.waitQueues().join(turn, caller, replica.records(), scope.nowNanos()),
-          () -> caller.answer(TurnRequest.Answer.COMPETE));
+          () -> caller.answer(TurnReply.of(TurnRequest.Answer.COMPETE)));
       tickLater();
     } else if (mayPassOn && status.leader().isPresent()) {
       passOn(status.leader().get(), turn, caller);
     } else {
-      caller.answer(TurnRequest.Answer.AGAIN);
+      caller.answer(TurnReply.of(TurnRequest.Answer.AGAIN));
     }
   }
 
@@ -232,8 +241,8 @@ public final class StoreRequestHandler {
     answer.whenComplete(
         (bytes, error) -> {
           passedOn.remove(answer);
-          TurnRequest.Answer told = TurnRequest.answer(bytes, error);
-          if (told == TurnRequest.Answer.GO && caller.isGone()) {
+          TurnReply told = TurnReply.decode(bytes, error);
+          if (told.answer().isTurn() && caller.isGone()) {
             declineAt(leader, turn);
           } else {
             caller.answer(told);
@@ -248,6 +257,22 @@ public final class StoreRequestHandler {
     } else if (!answer.isDone()) {
       scope.schedule(TICK_NANOS, () -> cancelWhenGone(answer, caller));
     }
+  }
+
+  /** Offers a lock that this process has released to the next caller. Thread-safe. */
+  CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released) {
+    CompletableFuture<Boolean> future = new CompletableFuture<>();
+    scope.execute(
+        () ->
+            handovers.handOver(
+                key, released, true, taken -> scope.execute(() -> future.complete(taken))));
+    return future;
+  }
+
+  /** Offers a lock that another process has released. Call this on the scope. */
+  void handOver(Request request, byte[] key, ReleasedValue released, boolean passedOn) {
+    handovers.handOver(
+        key, released, !passedOn, taken -> request.respond(LockHandoverHandler.answer(taken)));
   }
 
   /** The identity of the log, as far as this node knows. */

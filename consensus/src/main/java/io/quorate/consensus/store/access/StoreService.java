@@ -2,13 +2,16 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.consensus.store.state.ReleasedValue;
 import io.quorate.consensus.store.state.StoreQueryCodec;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.remote.LevelProbe;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.rights.PeerAuthorizer;
@@ -27,13 +30,13 @@ import java.util.concurrent.atomic.AtomicLong;
  * bytes  field
  * 1      version, 1
  * 1      1 a turn, 2 a forwarded turn, 3 a declined turn, 4 the same forwarded,
- *        5 changes, 6 the identity of the log
+ *        5 changes, 6 the identity of the log, 7 a released lock, 8 the same forwarded
  * 8      id of the group
  * rest   1 to 4: a {@link TurnRequest}; 5: the identity of the log that the caller knows and 1, or 0; the
  *        first index wanted; the keys as in {@link StoreQueryCodec}; 6: nothing, or the byte 1
- *        to ask for ages too, which 0.3.0 ignores
+ *        to ask for ages too, which 0.3.0 ignores; 7, 8: the key and a {@link ReleasedValue}
  *
- * 1      1, 2: the place of the answer in {@link TurnRequest.Answer}; 3, 4: nothing
+ * n      1, 2: a {@link TurnReply}; 3, 4: nothing; 7, 8: whether the lock was taken over
  * n      5: the identity of the log, the changes as in {@link StoreQueryCodec}; 6: the identity, and
  *        the {@link IndexAges} if they were asked for
  * </pre>
@@ -49,6 +52,8 @@ public final class StoreService {
   static final int DECLINED_PASSED_ON = 4;
   public static final int CHANGES = 5;
   static final int LOG = 6;
+  static final int RELEASED = 7;
+  static final int RELEASED_PASSED_ON = 8;
   static final Duration AT_ONCE = Duration.ofSeconds(2);
   private static final String SERVICE = "stores";
   private static final int VERSION = 1;
@@ -119,11 +124,14 @@ public final class StoreService {
   }
 
   private void requested(Request request) {
+    if (LevelProbe.answer(request)) {
+      return;
+    }
     try {
       ByteReader in = new ByteReader(request.payload());
       int version = in.uint8();
       int kind = in.uint8();
-      if (version != VERSION || kind < TURN || kind > LOG) {
+      if (version != VERSION || kind < TURN || kind > RELEASED_PASSED_ON) {
         request.refuse("requests of version " + version + " and kind " + kind + " are not known");
         return;
       }
@@ -138,6 +146,12 @@ public final class StoreService {
             .ifPresent(granted -> handler.changes(granted, knownLog, fromIndex, filter));
       } else if (kind == LOG) {
         handler.logId(request, in.remaining() > 0 && in.bool());
+      } else if (kind >= RELEASED) {
+        KeyFilter lock = new KeyFilter(in.block(), true);
+        ReleasedValue released = ReleasedValue.read(in);
+        GrantedRequest.admit(request, rights, scope, () -> handler.rights().toWait(lock))
+            .ifPresent(
+                granted -> handler.handOver(granted, lock.bytes(), released, kind != RELEASED));
       } else {
         TurnRequest turn = TurnRequest.read(in);
         GrantedRequest.admit(request, rights, scope, () -> handler.rights().toWait(turn.resource()))

@@ -7,11 +7,13 @@ import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.consensus.store.state.KeyCondition;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
+import io.quorate.consensus.store.state.ReleasedValue;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMutation;
 import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
@@ -93,7 +95,8 @@ public final class ViewAccess implements StoreAccess {
     StoreMutation[] full = new StoreMutation[changes.size()];
     for (int i = 0; i < full.length; i++) {
       StoreMutation change = changes.get(i);
-      full[i] = new StoreMutation(full(change.key()), change.value(), change.ttlMillis());
+      full[i] =
+          new StoreMutation(full(change.key()), change.value(), change.ttlMillis(), change.adds());
     }
     return List.of(full);
   }
@@ -159,7 +162,7 @@ public final class ViewAccess implements StoreAccess {
   }
 
   @Override
-  public CompletableFuture<TurnRequest.Answer> turn(TurnRequest turn) {
+  public CompletableFuture<TurnReply> turn(TurnRequest turn) {
     return store.turn(full(turn));
   }
 
@@ -186,6 +189,16 @@ public final class ViewAccess implements StoreAccess {
   @Override
   public Object identityOf(byte[] key) {
     return store.identityOf(full(key));
+  }
+
+  @Override
+  public CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released) {
+    return store.handOver(full(key), released);
+  }
+
+  @Override
+  public boolean hasPendingCommands() {
+    return store.hasPendingCommands();
   }
 
   @Override

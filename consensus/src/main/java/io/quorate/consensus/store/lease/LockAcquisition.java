@@ -6,6 +6,7 @@ import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.state.KeyChange;
+import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
@@ -17,7 +18,7 @@ import io.quorate.core.lifecycle.Scope;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
+import java.util.function.Function;
 
 /**
  * Waits in the queue for a resource, then acquires it. State is owned by the scope.
@@ -40,10 +41,13 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
 
   private static final int MAX_CHECKS = 10;
 
+  /** Stands for the reply in an attempt for which the caller has no turn. */
+  private static final TurnReply UNASKED = TurnReply.of(TurnRequest.Answer.COMPETE);
+
   private final StoreAccess access;
   private final Scope scope;
   private final TurnRequest turn;
-  private final Supplier<CompletableFuture<Attempt<T>>> attempt;
+  private final Function<TurnReply, CompletableFuture<Attempt<T>>> attempt;
   private final long beganNanos;
   private final long deadlineNanos;
   private final ResourceClaim<Optional<T>> claim;
@@ -52,7 +56,7 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
   private volatile boolean suspended;
 
   private EventLoop.Timer resumption = () -> {};
-  private CompletableFuture<TurnRequest.Answer> asking;
+  private CompletableFuture<TurnReply> asking;
   private long askedNanos;
   private EventLoop.Timer deadline;
 
@@ -95,7 +99,7 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
       StoreAccess access,
       TurnRequest turn,
       Duration timeout,
-      Supplier<CompletableFuture<Attempt<T>>> attempt) {
+      Function<TurnReply, CompletableFuture<Attempt<T>>> attempt) {
     this.access = access;
     this.scope =
         new Scope(
@@ -140,7 +144,7 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
       return;
     }
     askedNanos = scope.nowNanos();
-    CompletableFuture<TurnRequest.Answer> next = access.turn(turn.after(askedNanos - beganNanos));
+    CompletableFuture<TurnReply> next = access.turn(turn.after(askedNanos - beganNanos));
     asking = next;
     next.whenComplete((answer, error) -> scope.execute(() -> answered(next, answer)));
   }
@@ -157,12 +161,14 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
     }
   }
 
-  private void answered(CompletableFuture<TurnRequest.Answer> from, TurnRequest.Answer answer) {
+  private void answered(CompletableFuture<TurnReply> from, TurnReply reply) {
+    // The reply is null if the request was cancelled.
+    TurnRequest.Answer answer = reply == null ? TurnRequest.Answer.AGAIN : reply.answer();
     if (asking == from) {
       asking = null;
     }
     if (ended || claim.isGivenUp()) {
-      if (answer == TurnRequest.Answer.GO) {
+      if (answer.isTurn()) {
         access.decline(turn);
       }
       giveUp();
@@ -172,8 +178,8 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
       leaderlessNanos = 0;
     }
     competing = answer == TurnRequest.Answer.COMPETE;
-    if (answer == TurnRequest.Answer.GO) {
-      attempt();
+    if (answer.isTurn()) {
+      attempt(reply);
     } else if (answer == TurnRequest.Answer.TAKEN) {
       failure = null;
       giveUp();
@@ -198,19 +204,19 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
     if (scope.nowNanos() - leaderlessNanos < LEADERLESS_NANOS) {
       askIn(RETRY_NANOS);
     } else {
-      attempt();
+      attempt(UNASKED);
     }
   }
 
   private void compete() {
     if (freed) {
-      attempt();
+      attempt(UNASKED);
     } else {
       askIn(COMPETE_NANOS);
     }
   }
 
-  private void attempt() {
+  private void attempt(TurnReply reply) {
     if (trying) {
       return;
     }
@@ -221,7 +227,9 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
     }
     trying = true;
     freed = false;
-    attempt.get().whenComplete((outcome, error) -> scope.execute(() -> tried(outcome, error)));
+    attempt
+        .apply(reply)
+        .whenComplete((outcome, error) -> scope.execute(() -> tried(outcome, error)));
   }
 
   private boolean isUnattended() {
@@ -338,7 +346,7 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
       deadline = scope.schedule(CHECK_NANOS, this::checkStore);
       if (turn.patient()) {
         // The caller may not have been in the line, so the resource may be free.
-        attempt();
+        attempt(UNASKED);
       }
     }
   }

@@ -197,7 +197,7 @@ final class DiskRecordTable implements RecordTable {
   }
 
   @Override
-  public Frozen snapshot(long index) {
+  public Frozen snapshot(SnapshotHeader header) {
     LsmTree<StoreRecord>.Flush recordFlush = records.flush();
     LsmTree<byte[]>.Flush expiryFlush = expiries.flush();
     List<String> names = new ArrayList<>(recordFlush.names());
@@ -211,7 +211,7 @@ final class DiskRecordTable implements RecordTable {
       public void writeTo(OutputStream out) throws IOException {
         StoreSnapshot.Files files =
             new StoreSnapshot.Files(recordFlush.write(), expiryFlush.write());
-        StoreSnapshot.write(out, index, files);
+        StoreSnapshot.write(out, header, files);
         written = files.all();
       }
 

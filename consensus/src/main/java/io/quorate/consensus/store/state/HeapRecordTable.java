@@ -111,7 +111,7 @@ final class HeapRecordTable implements RecordTable {
   }
 
   @Override
-  public Frozen snapshot(long index) {
+  public Frozen snapshot(SnapshotHeader header) {
     // Snapshots are taken one at a time, so the last one is over even if it was never written.
     captured.ifPresent(ByteTree::release);
     ByteTree<StoreRecord> copy = records.freeze();
@@ -119,7 +119,7 @@ final class HeapRecordTable implements RecordTable {
     Frozen frozen =
         out -> {
           try {
-            StoreSnapshot.write(out, index, copy);
+            StoreSnapshot.write(out, header, copy);
           } finally {
             copy.release();
           }

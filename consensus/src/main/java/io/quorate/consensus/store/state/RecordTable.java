@@ -57,7 +57,7 @@ public interface RecordTable {
   View freeze();
 
   /** Captures the present records for a snapshot of the store. */
-  Frozen snapshot(long index);
+  Frozen snapshot(SnapshotHeader header);
 
   /** Replaces the bookmarks, which are keys that {@link #visitBookmarks} finds after a restore. */
   default void bookmark(Collection<byte[]> keys) {}

@@ -10,6 +10,7 @@ import io.quorate.core.codec.Codec;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -35,6 +36,7 @@ public record StoreCommand(
   private static final int PUT = 0;
   private static final int PUT_FOR_A_TIME = 1;
   private static final int DELETE = 2;
+  private static final int ADD = 3;
   private static final List<KeyCondition.Kind> CONDITIONS = List.of(KeyCondition.Kind.values());
 
   /**
@@ -80,7 +82,7 @@ public record StoreCommand(
       };
 
   /** Changes nothing, and its condition never holds: no value has the version 0. */
-  private static final byte[] VOID =
+  static final byte[] VOID =
       CODEC.encode(
           new StoreCommand(
               List.of(new KeyCondition(new byte[0], KeyCondition.Kind.VERSION, 0)),
@@ -110,6 +112,9 @@ public record StoreCommand(
 
     /** Returns false if {@code key} has no value. */
     boolean delete(byte[] key);
+
+    /** Records that the log has a {@link CounterAddition}. */
+    void allowAdditions();
   }
 
   /** Applies the encoded command {@code in} as the entry {@code index}. Copies no value. */
@@ -128,17 +133,25 @@ public record StoreCommand(
     int from = held ? changes : otherwise;
     in.reset(in.array(), from, in.position() - from);
     int effective = 0;
+    OptionalLong counted = OptionalLong.empty();
     for (int count = in.count(2, "changes"); count > 0; count--) {
       int kind = in.uint8();
       byte[] key = in.block();
-      if (kind != DELETE) {
+      if (kind == ADD) {
+        target.allowAdditions();
+        CounterAddition addition = CounterAddition.read(in);
+        counted = CounterAddition.valueOf(target.get(key));
+        if (counted.isPresent() && addition.apply(key, counted.getAsLong(), target)) {
+          effective++;
+        }
+      } else if (kind != DELETE) {
         put(key, kind, in, target);
         effective++;
       } else if (target.delete(key)) {
         effective++;
       }
     }
-    return new StoreResult(held, index, effective);
+    return new StoreResult(held, index, effective, counted);
   }
 
   /** Narrows {@code in} to the value for {@code target}, and then continues after the change. */
@@ -170,7 +183,9 @@ public record StoreCommand(
     for (int count = in.count(2, "changes"); count > 0; count--) {
       int kind = readKind(in);
       in.skip(in.varint(in.remaining(), "key"));
-      if (kind != DELETE) {
+      if (kind == ADD) {
+        in.skip(CounterAddition.BYTES);
+      } else if (kind != DELETE) {
         in.skip(in.varint(in.remaining(), "value"));
       }
       if (kind == PUT_FOR_A_TIME) {
@@ -181,7 +196,7 @@ public record StoreCommand(
 
   private static int readKind(ByteReader in) {
     int kind = in.uint8();
-    if (kind > DELETE) {
+    if (kind > ADD) {
       throw in.malformed("a change of kind " + kind);
     }
     return kind;
@@ -197,6 +212,14 @@ public record StoreCommand(
       length = command.varint(command.remaining(), "key");
     }
     command.reset(command.array(), command.skip(length), length);
+  }
+
+  /** The key of the counter if the encoded {@code command} is an addition; otherwise null. */
+  static byte[] counterOf(byte[] command) {
+    ByteReader in = new ByteReader(command);
+    boolean adds =
+        in.uint8() == VERSION && in.varint() == 0 && in.varint() > 0 && in.uint8() == ADD;
+    return adds ? in.block() : null;
   }
 
   /** Returns the encoded {@code command}, or one that does not hold if it is for another log. */
@@ -243,7 +266,7 @@ public record StoreCommand(
     long ttlMillis =
         logId == ANY_LOG || conditions.isEmpty() || changes.isEmpty()
             ? 0
-            : changes.get(0).ttlMillis();
+            : changes.get(changes.size() - 1).ttlMillis();
     return ttlMillis == 0 ? 0 : TimeUnit.MILLISECONDS.toNanos(ttlMillis + OUTAGE_MILLIS);
   }
 
@@ -294,7 +317,9 @@ public record StoreCommand(
     for (int i = 0; i < changes.size(); i++) {
       StoreMutation change = changes.get(i);
       bytes += 1 + blockBytes(change.key().length);
-      bytes += change.value() == null ? 0 : blockBytes(change.value().length);
+      if (change.value() != null) {
+        bytes += change.adds() ? CounterAddition.BYTES : blockBytes(change.value().length);
+      }
       bytes += change.ttlMillis() == 0 ? 0 : varintBytes(change.ttlMillis());
     }
     return bytes;
@@ -310,9 +335,11 @@ public record StoreCommand(
     for (int i = 0; i < changes.size(); i++) {
       StoreMutation change = changes.get(i);
       boolean delete = change.value() == null;
-      out.int8(delete ? DELETE : change.ttlMillis() == 0 ? PUT : PUT_FOR_A_TIME);
-      out.block(change.key());
-      if (!delete) {
+      int put = change.ttlMillis() == 0 ? PUT : PUT_FOR_A_TIME;
+      out.int8(delete ? DELETE : change.adds() ? ADD : put).block(change.key());
+      if (change.adds()) {
+        out.bytes(change.value());
+      } else if (!delete) {
         out.block(change.value());
       }
       if (change.ttlMillis() != 0) {
@@ -333,6 +360,9 @@ public record StoreCommand(
   private static StoreMutation readChange(ByteReader in) {
     int kind = readKind(in);
     byte[] key = in.block();
+    if (kind == ADD) {
+      return new StoreMutation(key, in.bytes(CounterAddition.BYTES), 0, true);
+    }
     return kind == DELETE
         ? new StoreMutation(key, null, 0)
         : new StoreMutation(key, in.block(), kind == PUT ? 0 : in.varint());

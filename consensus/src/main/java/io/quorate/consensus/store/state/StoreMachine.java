@@ -52,7 +52,7 @@ public final class StoreMachine
   private RecordTable records = new HeapRecordTable(Optional.empty());
 
   /** Kept by the leader, and no part of the replicated state. */
-  private final WaitQueues waitQueues = new WaitQueues();
+  private final WaitQueues waitQueues = new WaitQueues(this::allowsAdditions);
 
   /**
    * The space that a snapshot would free although the log has hardly grown. On disk, each expiry
@@ -64,6 +64,9 @@ public final class StoreMachine
 
   /** The identity of the log that {@link #index} belongs to, see {@link Applied#logId}. */
   private long logId;
+
+  /** True once the log has had a {@link CounterAddition}. Read by any thread. */
+  private volatile boolean allowsAdditions;
 
   private long timeMillis;
   private InternalReplica<StoreCommand, StoreResult> replica;
@@ -111,6 +114,11 @@ public final class StoreMachine
 
   public WaitQueues waitQueues() {
     return waitQueues;
+  }
+
+  /** Returns whether the log records that all members support additions. Thread-safe. */
+  public boolean allowsAdditions() {
+    return allowsAdditions;
   }
 
   /** The index of the last command or expiry, in the {@link VersionRange} of this store. */
@@ -269,7 +277,16 @@ public final class StoreMachine
 
   @Override
   public byte[] forLog(byte[] command, long leadersLogId) {
-    return StoreCommand.forLog(command, leadersLogId);
+    return mustWait(command) ? StoreCommand.VOID : StoreCommand.forLog(command, leadersLogId);
+  }
+
+  /**
+   * Returns whether {@code command} adds to a counter that a client of 0.3.0 is about to read and
+   * write, which would never succeed among additions. The next release deletes this rule.
+   */
+  private boolean mustWait(byte[] command) {
+    byte[] counter = waitQueues.isEmpty() ? null : StoreCommand.counterOf(command);
+    return counter != null && waitQueues.isReservedForWrite(CounterAddition.lineOf(counter));
   }
 
   @Override
@@ -312,7 +329,7 @@ public final class StoreMachine
   public Frozen freeze() {
     removedBytes.set(0);
     records.bookmark(keys.pending());
-    return records.snapshot(index);
+    return records.snapshot(new SnapshotHeader(index, allowsAdditions));
   }
 
   @Override
@@ -340,7 +357,9 @@ public final class StoreMachine
   @Override
   public void restore(InputStream in) throws IOException {
     DataInputStream data = new DataInputStream(in);
-    int format = data.readByte() & ~StoreSnapshot.UPPER_VERSIONS;
+    int first = data.readByte();
+    int format = first & ~(StoreSnapshot.UPPER_VERSIONS | StoreSnapshot.ADDITIONS);
+    allowsAdditions = (first & StoreSnapshot.ADDITIONS) != 0;
     index = data.readLong();
     records.restore(format, data);
     recent.jumpedTo(index);
@@ -390,6 +409,11 @@ public final class StoreMachine
     @Override
     public boolean delete(byte[] key) {
       return remove(key, false);
+    }
+
+    @Override
+    public void allowAdditions() {
+      allowsAdditions = true;
     }
   }
 

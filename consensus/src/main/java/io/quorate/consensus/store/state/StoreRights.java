@@ -16,6 +16,10 @@ public record StoreRights(String group, InternalKeyCodec keys) {
     for (List<StoreMutation> changes : List.of(command.changes(), command.otherwise())) {
       for (StoreMutation change : changes) {
         needs.addAll(keys.toWrite(group, peer, change.key(), Optional.ofNullable(change.value())));
+        if (change.adds()) {
+          // The result has the counter's value.
+          needs.addAll(keys.toRead(group, change.key(), true));
+        }
       }
     }
     // Even a command without an effect takes a number of the session that it names.

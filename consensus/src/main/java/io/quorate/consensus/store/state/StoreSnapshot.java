@@ -31,6 +31,9 @@ final class StoreSnapshot {
   /** Added to the format in the upper {@link VersionRange}, so that older releases refuse it. */
   static final int UPPER_VERSIONS = 0x40;
 
+  /** Added to the format once the log has a {@link CounterAddition}; 0.3.0 refuses it. */
+  static final int ADDITIONS = 0x20;
+
   private static final int BLOCK_BYTES = 8 << 10;
 
   /** The files of a state that is on disk. */
@@ -44,17 +47,18 @@ final class StoreSnapshot {
 
   private StoreSnapshot() {}
 
-  private static DataOutputStream begin(OutputStream out, int format, long index)
+  private static DataOutputStream begin(OutputStream out, int format, SnapshotHeader header)
       throws IOException {
     DataOutputStream data = new DataOutputStream(out);
-    data.writeByte(VersionRange.startOf(index) == 0 ? format : format | UPPER_VERSIONS);
-    data.writeLong(index);
+    int range = VersionRange.startOf(header.index()) == 0 ? 0 : UPPER_VERSIONS;
+    data.writeByte(format | range | (header.allowsAdditions() ? ADDITIONS : 0));
+    data.writeLong(header.index());
     return data;
   }
 
-  static void write(OutputStream out, long index, ByteTree<StoreRecord> records)
+  static void write(OutputStream out, SnapshotHeader header, ByteTree<StoreRecord> records)
       throws IOException {
-    DataOutputStream data = begin(out, RECORDS, index);
+    DataOutputStream data = begin(out, RECORDS, header);
     ByteWriter block = new ByteWriter();
     // In the order of the keys: equal states have equal bytes. For a record, see Record.CODEC.
     records.visitEncoded(
@@ -86,11 +90,11 @@ final class StoreSnapshot {
     }
   }
 
-  static void write(OutputStream out, long index, Files files) throws IOException {
+  static void write(OutputStream out, SnapshotHeader header, Files files) throws IOException {
     ByteWriter lists = new ByteWriter();
     RunFile.LIST.write(lists, files.records);
     RunFile.LIST.write(lists, files.expiries);
-    begin(out, FILES, index).write(lists.array(), 0, lists.size());
+    begin(out, FILES, header).write(lists.array(), 0, lists.size());
   }
 
   /** Reads the files of format {@link #FILES}. */

@@ -1,9 +1,7 @@
 package io.quorate.consensus.store.state;
 
-import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.future.FailureInspector;
 import java.time.Duration;
 
 /**
@@ -16,9 +14,16 @@ import java.time.Duration;
  * @param waitedNanos the time since the caller's first request, which determines its place in the
  *     line
  * @param patient whether the caller waits for its turn; otherwise it is refused unless it is next
+ * @param shortcut the answer that the caller accepts instead of {@link Answer#GO}, or {@code GO}
  */
 public record TurnRequest(
-    KeyFilter resource, int capacity, int size, long id, long waitedNanos, boolean patient) {
+    KeyFilter resource,
+    int capacity,
+    int size,
+    long id,
+    long waitedNanos,
+    boolean patient,
+    Answer shortcut) {
   /** After this time without an answer, the caller repeats the request, and keeps its place. */
   public static final Duration TIMEOUT = Duration.ofSeconds(20);
 
@@ -33,22 +38,43 @@ public record TurnRequest(
     /**
      * No line is kept, because the leader runs an older release: compete with the other callers.
      */
-    COMPETE
+    COMPETE,
+    /** As {@link #GO}, and the log allows a {@link CounterAddition}. */
+    ADD,
+    /** As {@link #GO}, but the caller must replace a {@link ReleasedValue}. */
+    TAKE_OVER;
+
+    /** Returns whether the caller has the turn, and must use or decline it. */
+    public boolean isTurn() {
+      return this == GO || this == ADD || this == TAKE_OVER;
+    }
+
+    static Answer of(int number, Answer ifUnknown) {
+      return number < values().length ? values()[number] : ifUnknown;
+    }
+  }
+
+  public TurnRequest(
+      KeyFilter resource, int capacity, int size, long id, long waitedNanos, boolean patient) {
+    this(resource, capacity, size, id, waitedNanos, patient, Answer.GO);
   }
 
   public TurnRequest after(long newWaitedNanos) {
-    return new TurnRequest(resource, capacity, size, id, newWaitedNanos, patient);
+    return new TurnRequest(resource, capacity, size, id, newWaitedNanos, patient, shortcut);
   }
 
   /** The same request for another resource. */
   public TurnRequest of(KeyFilter newResource) {
-    return new TurnRequest(newResource, capacity, size, id, waitedNanos, patient);
+    return new TurnRequest(newResource, capacity, size, id, waitedNanos, patient, shortcut);
   }
 
-  /** Encodes a request to the store with the id {@code group}. */
+  /**
+   * Encodes this request behind {@code out}. 0.3.0 ignores the shortcut, and does not forward it.
+   */
   public byte[] request(ByteWriter out) {
     out.bool(resource.whole()).block(resource.bytes()).varint(capacity).varint(size);
-    return out.int64(id).varint(waitedNanos).bool(patient).toByteArray();
+    out.int64(id).varint(waitedNanos).bool(patient);
+    return (shortcut == Answer.GO ? out : out.int8(shortcut.ordinal())).toByteArray();
   }
 
   public static TurnRequest read(ByteReader in) {
@@ -59,17 +85,7 @@ public record TurnRequest(
         in.varint(Integer.MAX_VALUE, "size"),
         in.int64(),
         in.varint(),
-        in.bool());
-  }
-
-  /** Decodes the answer to a request, which may have failed with {@code error}. */
-  public static Answer answer(byte[] bytes, Throwable error) {
-    if (error != null) {
-      return FailureInspector.cause(error) instanceof RefusedException
-          ? Answer.COMPETE
-          : Answer.AGAIN;
-    }
-    int answer = new ByteReader(bytes).uint8();
-    return answer < Answer.values().length ? Answer.values()[answer] : Answer.COMPETE;
+        in.bool(),
+        in.remaining() == 0 ? Answer.GO : Answer.of(in.uint8(), Answer.GO));
   }
 }

@@ -1,5 +1,6 @@
 package io.quorate.consensus.store.state;
 
+import io.quorate.consensus.store.state.TurnRequest.Answer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -8,8 +9,12 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * The callers that wait for locks and other resources, in the order of their requests. The leader
@@ -18,6 +23,10 @@ import java.util.TreeSet;
  * <p>A queue only decides the order. A resource belongs to the caller that has written its keys,
  * and a caller whose turn it is may still find them written by a program that did not queue. So a
  * queue may be lost, or exist on two nodes for a moment, without harm.
+ *
+ * <p>The holder of a lock may {@linkplain #handOver hand it over}: its successor then deletes and
+ * writes the key with one command, which saves a commit. The holder deletes the key itself unless
+ * it learns that this has happened.
  *
  * <p>The records must not change during a call of a method that takes them. Thread-safe.
  */
@@ -40,6 +49,7 @@ public final class WaitQueues {
   /** Lines that wait for a caller which may be gone: it has its turn, or needs several keys. */
   private final Set<Line> polled = new LinkedHashSet<>();
 
+  private final BooleanSupplier allowsAdditions;
   private long numbers;
 
   /** True if there are no lines; read without a lock for each command. */
@@ -50,7 +60,7 @@ public final class WaitQueues {
     /** Returns whether the caller no longer waits. */
     boolean isGone();
 
-    void answer(TurnRequest.Answer answer);
+    void answer(TurnReply reply);
   }
 
   private static final class Waiting {
@@ -71,9 +81,16 @@ public final class WaitQueues {
   private static final class Grant {
     final long id;
     final long atNanos;
+    final Answer answer;
+
+    /** Receives the outcome of {@link #handOver}: true if the keys were written. */
+    final Consumer<Boolean> ended;
+
     int left;
 
-    Grant(TurnRequest turn, long atNanos) {
+    Grant(TurnRequest turn, long atNanos, Answer answer, Consumer<Boolean> ended) {
+      this.answer = answer;
+      this.ended = ended;
       this.id = turn.id();
       this.atNanos = atNanos;
       this.left = turn.size();
@@ -102,9 +119,24 @@ public final class WaitQueues {
       }
     }
 
+    /** Returns whether any grant was {@code unused}. */
+    boolean revoke(Predicate<Grant> unused) {
+      grants.stream().filter(unused).forEach(grant -> grant.ended.accept(false));
+      return grants.removeIf(unused);
+    }
+
+    boolean hasSuccessor() {
+      return !waiting.isEmpty() && waiting.first().turn.shortcut() == Answer.TAKE_OVER;
+    }
+
     int granted() {
       return grants.stream().mapToInt(grant -> grant.left).sum();
     }
+  }
+
+  /** Creates queues that answer {@link Answer#ADD} only while {@code allowsAdditions} is true. */
+  public WaitQueues(BooleanSupplier allowsAdditions) {
+    this.allowsAdditions = allowsAdditions;
   }
 
   public boolean isEmpty() {
@@ -117,6 +149,12 @@ public final class WaitQueues {
     return line == null ? 0 : line.waiting.size();
   }
 
+  /** Returns whether a caller has the turn for {@code counter}, and will not use an addition. */
+  synchronized boolean isReservedForWrite(KeyFilter counter) {
+    Line line = lines.first(counter);
+    return line != null && line.grants.stream().anyMatch(grant -> grant.answer == Answer.GO);
+  }
+
   /** Adds a caller to its line, or updates the request of a caller that is in the line. */
   public synchronized void join(
       TurnRequest turn, Caller caller, RecordTable records, long nowNanos) {
@@ -126,7 +164,7 @@ public final class WaitQueues {
       lines.add(turn.resource(), line);
       empty = false;
     }
-    line.grants.removeIf(grant -> grant.id == turn.id());
+    line.revoke(grant -> grant.id == turn.id());
     Waiting known = line.byId.get(turn.id());
     if (known != null) {
       known.caller = caller;
@@ -144,9 +182,38 @@ public final class WaitQueues {
   public synchronized void decline(
       KeyFilter resource, long id, RecordTable records, long nowNanos) {
     Line line = lines.first(resource);
-    if (line != null && line.grants.removeIf(grant -> grant.id == id)) {
+    if (line != null && line.revoke(grant -> grant.id == id)) {
       serve(line, records, nowNanos);
     }
+  }
+
+  /**
+   * Offers the released value of {@code key} to the first caller in its line.
+   *
+   * @param ended called once: with true if the value is gone, and with false if it may still exist
+   */
+  public synchronized void handOver(
+      byte[] key,
+      ReleasedValue released,
+      Consumer<Boolean> ended,
+      RecordTable records,
+      long nowNanos) {
+    Line line = lines.first(new KeyFilter(key, true));
+    if (line != null) {
+      // Removes the callers that are gone.
+      serve(line, records, nowNanos);
+    }
+    StoreRecord found = records.get(key);
+    boolean exists = found != null && found.version() == released.version();
+    if (line == null || !exists || !line.grants.isEmpty() || !line.hasSuccessor()) {
+      ended.accept(false);
+      return;
+    }
+    Waiting next = line.waiting.first();
+    line.remove(next);
+    line.grants.add(new Grant(next.turn, nowNanos, Answer.TAKE_OVER, ended));
+    polled.add(line);
+    next.caller.answer(new TurnReply(Answer.TAKE_OVER, Optional.of(released), line.hasSuccessor()));
   }
 
   /** Records that {@code key} has received its first value, or has lost its value. */
@@ -157,7 +224,7 @@ public final class WaitQueues {
           changed.add(line);
           Grant first = line.grants.peekFirst();
           if (written && first != null && --first.left == 0) {
-            line.grants.removeFirst();
+            line.grants.removeFirst().ended.accept(true);
           }
         });
   }
@@ -180,15 +247,16 @@ public final class WaitQueues {
   public synchronized void clear() {
     List<Waiting> all = new ArrayList<>();
     lines.forEach(line -> all.addAll(line.waiting));
+    lines.forEach(line -> line.revoke(grant -> true));
     lines.clear();
     empty = true;
     changed.clear();
     polled.clear();
-    all.forEach(waiting -> waiting.caller.answer(TurnRequest.Answer.AGAIN));
+    all.forEach(waiting -> waiting.caller.answer(TurnReply.of(Answer.AGAIN)));
   }
 
   private void serve(Line line, RecordTable records, long nowNanos) {
-    line.grants.removeIf(grant -> nowNanos - grant.atNanos >= GRACE_NANOS);
+    line.revoke(grant -> nowNanos - grant.atNanos >= GRACE_NANOS);
     int written = -1;
     int blockedCapacity = 0;
     Waiting next = line.waiting.isEmpty() ? null : line.waiting.first();
@@ -205,9 +273,7 @@ public final class WaitQueues {
           // Only callers with a higher capacity may overtake.
           blockedCapacity = turn.capacity();
         } else {
-          line.remove(next);
-          line.grants.add(new Grant(turn, nowNanos));
-          next.caller.answer(TurnRequest.Answer.GO);
+          grant(line, next, nowNanos);
         }
       }
       next = following;
@@ -228,6 +294,15 @@ public final class WaitQueues {
     }
   }
 
+  private void grant(Line line, Waiting next, long nowNanos) {
+    Answer shortcut = next.turn.shortcut();
+    Answer answer = shortcut == Answer.ADD && allowsAdditions.getAsBoolean() ? shortcut : Answer.GO;
+    line.remove(next);
+    line.grants.add(new Grant(next.turn, nowNanos, answer, written -> {}));
+    boolean handsOver = shortcut == Answer.TAKE_OVER && line.hasSuccessor();
+    next.caller.answer(new TurnReply(answer, Optional.empty(), handsOver));
+  }
+
   /**
    * Answers all callers that do not wait. If others wait, the resource is reserved for them.
    * Otherwise the callers may try, even if the resource is taken as far as this replica knows: its
@@ -238,7 +313,7 @@ public final class WaitQueues {
     for (Waiting waiting : List.copyOf(line.waiting)) {
       if (!waiting.turn.patient()) {
         line.remove(waiting);
-        waiting.caller.answer(kept ? TurnRequest.Answer.TAKEN : TurnRequest.Answer.GO);
+        waiting.caller.answer(TurnReply.of(kept ? Answer.TAKEN : Answer.GO));
       }
     }
   }

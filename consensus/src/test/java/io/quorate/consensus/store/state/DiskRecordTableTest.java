@@ -46,7 +46,8 @@ class DiskRecordTableTest {
   }
 
   private Runnable writeSnapshot() throws IOException {
-    FileBackedFrozenState frozen = (FileBackedFrozenState) records.snapshot(1);
+    FileBackedFrozenState frozen =
+        (FileBackedFrozenState) records.snapshot(new SnapshotHeader(1, false));
     frozen.writeTo(OutputStream.nullOutputStream());
     return frozen.cleanup();
   }

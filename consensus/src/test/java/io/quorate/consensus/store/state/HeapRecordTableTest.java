@@ -21,7 +21,7 @@ class HeapRecordTableTest {
   @Test
   void a_snapshot_keeps_the_value_that_is_overwritten_before_it_is_written() throws IOException {
     put(1);
-    Frozen snapshot = records.snapshot(1);
+    Frozen snapshot = records.snapshot(new SnapshotHeader(1, false));
     put(2);
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     snapshot.writeTo(bytes);
@@ -41,8 +41,8 @@ class HeapRecordTableTest {
     List<Long> versions = new ArrayList<>();
 
     try (RecordTable.View view = records.freeze()) {
-      records.snapshot(2).writeTo(new ByteArrayOutputStream());
-      records.snapshot(2).writeTo(new ByteArrayOutputStream());
+      records.snapshot(new SnapshotHeader(2, false)).writeTo(new ByteArrayOutputStream());
+      records.snapshot(new SnapshotHeader(2, false)).writeTo(new ByteArrayOutputStream());
       put(3);
       view.visit(StoreMachine.lowest(), null, (key, record) -> versions.add(record.version()));
     }

@@ -1,0 +1,186 @@
+package io.quorate.consensus.store;
+
+import static io.quorate.consensus.store.ContendedStore.CLIENT;
+import static io.quorate.consensus.store.ContendedStore.repeat;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.access.StoreAccess;
+import io.quorate.consensus.store.state.CounterAddition;
+import io.quorate.consensus.store.state.StoreMachine;
+import io.quorate.consensus.store.state.TurnRequest;
+import io.quorate.core.codec.Codec;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+class ContendedCounterTest {
+  private static final int ROUNDS = 25;
+  private static final int ADDITIONS = 4 * ROUNDS;
+
+  @Test
+  void each_addition_of_members_and_clients_takes_one_command() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      List<SharedCounter> counters = counters(store);
+      contend(store, counters);
+      long before = store.entries();
+
+      contend(store, counters);
+
+      assertThat(store.entries() - before).isEqualTo(ADDITIONS);
+    }
+  }
+
+  @Test
+  void additions_wait_until_all_members_support_them() {
+    upgrading(1);
+  }
+
+  static void upgrading(long seed) {
+    try (ContendedStore store = new ContendedStore(seed)) {
+      store.restartAt(store.follower(), 3);
+      contend(store, counters(store));
+      assertThat(allowsAdditions(store)).as("level beside an older member").isFalse();
+
+      IntStream.range(0, CLIENT).forEach(member -> store.restartAt(member, 4));
+      store.simulation.run(Duration.ofSeconds(5));
+      assertThat(allowsAdditions(store)).as("level before a counter is used").isFalse();
+      contend(store, counters(store));
+
+      assertThat(allowsAdditions(store)).isTrue();
+    }
+  }
+
+  @Test
+  void the_level_outlasts_a_snapshot_and_needs_no_member_that_is_down_later() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      contend(store, counters(store));
+      IntStream.range(0, CLIENT).forEach(member -> store.await(store.on(member).node().snapshot()));
+      IntStream.range(0, CLIENT).forEach(member -> store.node(member).crash());
+      store.node(0).restart();
+      store.node(1).restart();
+
+      assertThat(store.await(SharedCounter.of(store.on(0), "n").add(1))).isEqualTo(ADDITIONS + 1);
+      assertThat(allowsAdditions(store)).isTrue();
+    }
+  }
+
+  @Test
+  void an_addition_that_is_sent_again_counts_once() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      List<SharedCounter> counters = counters(store);
+      contend(store, counters);
+      int leader = store.leader();
+      CompletableFuture<Long> sum = counters.get(CLIENT).add(1);
+      long before = store.on(leader).node().status().appliedIndex();
+      store.simulation.runUntil(
+          () -> store.on(leader).node().status().appliedIndex() > before, ContendedStore.LIMIT);
+      assertThat(sum).isNotDone();
+      store.simulation.network().isolate(store.node(leader).id());
+
+      assertThat(store.await(sum)).isEqualTo(ADDITIONS + 1);
+      assertThat(store.await(counters.get(CLIENT).get())).isEqualTo(ADDITIONS + 1);
+    }
+  }
+
+  @Test
+  void only_the_addition_that_would_overflow_fails() {
+    overflowing(1);
+  }
+
+  static void overflowing(long seed) {
+    try (ContendedStore store = new ContendedStore(seed)) {
+      List<SharedCounter> counters = counters(store);
+      contend(store, counters);
+      store.await(store.on(0).put("n", Long.MAX_VALUE - 3));
+      SharedCounter counter = counters.get(CLIENT);
+
+      CompletableFuture<Long> first = counter.add(4);
+      CompletableFuture<Long> fitting = counter.add(2);
+      CompletableFuture<Long> second = counter.add(2);
+      CompletableFuture<Long> last = counter.add(-1);
+
+      assertThat(store.await(last)).as("sum at the limit").isEqualTo(Long.MAX_VALUE - 2);
+      assertThat(store.await(fitting)).isEqualTo(Long.MAX_VALUE - 1);
+      assertThatThrownBy(first::join).hasCauseInstanceOf(ArithmeticException.class);
+      assertThatThrownBy(second::join).hasCauseInstanceOf(ArithmeticException.class);
+    }
+  }
+
+  @Test
+  void a_value_that_is_no_number_stays_unchanged() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      contend(store, counters(store));
+      ConsistentStore<String, String> texts = store.on(0).view("v/", Codec.STRING, Codec.STRING);
+      store.await(texts.put("n", "text"));
+
+      CompletableFuture<Long> sum =
+          SharedCounter.of(store.on(0).view("v/", Codec.STRING, Codec.LONG), "n").add(1);
+      store.simulation.runUntil(sum::isDone, ContendedStore.LIMIT);
+
+      assertThatThrownBy(sum::join).hasMessageContaining("fewer than 8 bytes");
+      assertThat(store.await(texts.get("n")).orElseThrow().value()).isEqualTo("text");
+    }
+  }
+
+  @Test
+  void a_client_that_reads_and_writes_in_its_turn_succeeds_among_additions() {
+    besideOlderClient(1);
+  }
+
+  /** The client acts as one of 0.3.0 does. */
+  static void besideOlderClient(long seed) {
+    try (ContendedStore store = new ContendedStore(seed)) {
+      List<SharedCounter> counters = counters(store);
+      contend(store, counters);
+      CompletableFuture<?> additions = repeat(200, () -> counters.get(store.leader()).add(1));
+      ConsistentStore<String, Long> older = store.on(CLIENT);
+      StoreAccess access = older.access();
+      TurnRequest turn =
+          new TurnRequest(CounterAddition.lineOf(older.encode("n")), 1, 1, 7, 0, true);
+
+      assertThat(store.await(access.turn(turn)).answer()).isEqualTo(TurnRequest.Answer.GO);
+      store.simulation.run(Duration.ofMillis(50));
+      Versioned<Long> read = store.await(older.get("n")).orElseThrow();
+      store.simulation.run(Duration.ofMillis(50));
+
+      assertThat(store.await(older.get("n"))).as("value during the turn").contains(read);
+      assertThat(additions).isNotDone();
+      access.decline(turn);
+      store.await(additions);
+      assertThat(store.await(counters.get(0).get())).isEqualTo(ADDITIONS + 200);
+    }
+  }
+
+  private static List<SharedCounter> counters(ContendedStore store) {
+    return IntStream.rangeClosed(0, CLIENT)
+        .mapToObj(node -> SharedCounter.of(store.on(node), "n"))
+        .toList();
+  }
+
+  /** All processes add at the same time, and must see each sum once. */
+  private static void contend(ContendedStore store, List<SharedCounter> counters) {
+    long before = store.await(counters.get(0).get());
+    List<Long> sums = new ArrayList<>();
+    counters.stream()
+        .map(counter -> repeat(ROUNDS, () -> counter.add(1).thenAccept(sums::add)))
+        .toList()
+        .forEach(store::await);
+    assertThat(sums)
+        .containsExactlyInAnyOrderElementsOf(
+            LongStream.rangeClosed(before + 1, before + ADDITIONS).boxed().toList());
+  }
+
+  private static boolean allowsAdditions(ContendedStore store) {
+    return store.await(
+        store
+            .on(0)
+            .node()
+            .read(machine -> ((StoreMachine) machine).allowsAdditions(), Read.LINEARIZABLE));
+  }
+}
