@@ -3,6 +3,7 @@ package io.quorate.core.pubsub.broker;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
+import java.util.BitSet;
 
 /**
  * Consecutive entries of a partition, sorted by sequence: in the heap, or in a block of the {@link
@@ -17,6 +18,9 @@ final class PartitionChunk {
   /** The heap of a chunk and of its place in a log, without its entries. */
   private static final int EMPTY_BYTES = 160;
 
+  /** Removed entries keep their place until they take a third of the chunk, and this many bytes. */
+  private static final int MAX_GONE_BYTES = 512;
+
   /** Null while the entries are in {@link #block}. */
   EntryBlock entries;
 
@@ -29,6 +33,15 @@ final class PartitionChunk {
   int from;
 
   int to;
+
+  /**
+   * The indexes of removed entries, strictly between the first and the last valid one. Null if
+   * there are none, as in all logs that are not compacted.
+   */
+  private BitSet gone;
+
+  /** The bytes of all entries that {@link #remove} has left in {@link #entries}. */
+  private int goneBytes;
 
   /** True while {@link MessageMemory} lists it as movable. */
   boolean movable;
@@ -83,6 +96,8 @@ final class PartitionChunk {
 
   private void replace(EntryBlock replacement) {
     entries = replacement;
+    gone = null;
+    goneBytes = 0;
     from = 0;
     to = replacement.count();
     heapBytes = EMPTY_BYTES + replacement.heapBytes();
@@ -106,7 +121,33 @@ final class PartitionChunk {
   }
 
   int count() {
-    return to - from;
+    return to - from - (gone == null ? 0 : gone.cardinality());
+  }
+
+  /** The number of entries from {@code index} on. */
+  int countFrom(int index) {
+    return to - index - (gone == null ? 0 : gone.get(index, to).cardinality());
+  }
+
+  /** The bytes of the entries of a compacted log. */
+  int length() {
+    return entries.length() - goneBytes;
+  }
+
+  /** The first index from {@code index} on whose entry was not removed; at most {@link #to}. */
+  int next(int index) {
+    return gone == null ? index : gone.nextClearBit(index);
+  }
+
+  /** The end of the consecutive entries that begin at {@code index}. */
+  int endOfRun(int index) {
+    int removed = gone == null ? -1 : gone.nextSetBit(index);
+    return removed < 0 ? to : removed;
+  }
+
+  /** A copy of the indexes of the removed entries between {@link #from} and {@link #to}. */
+  BitSet gone() {
+    return gone == null ? new BitSet(0) : (BitSet) gone.clone();
   }
 
   long firstSequence() {
@@ -145,7 +186,7 @@ final class PartitionChunk {
       return (int) Math.max(from, Math.min(to, guess));
     }
     if (guess >= from && guess < to && entries.sequence((int) guess) == sequence) {
-      return (int) guess;
+      return next((int) guess);
     }
     int low = from;
     int high = to;
@@ -157,7 +198,7 @@ final class PartitionChunk {
         high = middle;
       }
     }
-    return low;
+    return next(low);
   }
 
   /** Appends {@code entry}; returns the growth of {@link #heapBytes}. */
@@ -170,13 +211,30 @@ final class PartitionChunk {
     return heapBytes - beforeBytes;
   }
 
-  /** Removes the entry at {@code index} from the heap, by copying all others. */
+  /**
+   * Removes the entry at {@code index} from the heap. Its bytes stay, since snapshots and
+   * deliveries may share them, until one copy of the other entries frees many bytes at once.
+   */
   void remove(int index) {
-    int length = entries.length(from, index) + entries.length(index + 1, to);
-    replace(
-        new EntryBlock(count() - 1, length)
-            .append(entries, from, index)
-            .append(entries, index + 1, to));
+    messageBytes -= entries.sizeBytes(index);
+    goneBytes += entries.length(index, index + 1);
+    gone = gone == null ? new BitSet(to) : gone;
+    gone.set(index);
+    from = gone.nextClearBit(from);
+    to = Math.max(from, gone.previousClearBit(to - 1) + 1);
+    gone.clear(0, from);
+    gone.clear(to, MAX_ENTRIES);
+    if (!isEmpty() && goneBytes > Math.max(MAX_GONE_BYTES, entries.length() / 3)) {
+      replace(copyTo(new EntryBlock(count(), length())));
+    }
+  }
+
+  /** Appends the entries, which are in the heap, to {@code target}, and returns it. */
+  EntryBlock copyTo(EntryBlock target) {
+    for (int index = from; index < to; index = next(endOfRun(index))) {
+      target.append(entries, index, endOfRun(index));
+    }
+    return target;
   }
 
   /** Removes the first entry; {@code nextMillis} is the time of the next entry. */

@@ -13,10 +13,10 @@ import java.util.function.Supplier;
 /**
  * The messages of one partition, in chunks: reading, appending and dropping the oldest cost O(log
  * chunks). A capture costs O(chunks), because it shares the entries: an append writes after the
- * captured ones, and the removal of an entry from a compacted log copies its chunk.
+ * captured ones, and a compacted log frees removed entries by copying their chunk.
  */
 final class PartitionLog {
-  /** Chunks of a compacted log are small, since each replaced value copies one. */
+  /** Chunks of a compacted log are small, since a copy of one frees its replaced values. */
   private static final int COMPACTED_CHUNK_BYTES = 4 << 10;
 
   /** The heap of an entry in {@link #newest}, without its key. */
@@ -153,17 +153,19 @@ final class PartitionLog {
   }
 
   private boolean lastTakes(PartitionEntry entry) {
-    // A chunk that has lost entries must end, or it would keep their memory for long.
-    if (!last.isInHeap() || last.isFull() || last.from > 0) {
+    if (!last.isInHeap() || last.isFull()) {
       return false;
     }
-    return compacted
-        ? last.entries.length() + entry.sizeBytes() <= COMPACTED_CHUNK_BYTES
-        : last.lastSequence() + 1 == entry.sequence();
+    if (compacted) {
+      return last.to == last.entries.count()
+          && last.entries.length() + entry.sizeBytes() <= COMPACTED_CHUNK_BYTES;
+    }
+    // A chunk that has lost entries must end, or it would keep their memory for long.
+    return last.from == 0 && last.lastSequence() + 1 == entry.sequence();
   }
 
   private Span spanOf(PartitionChunk chunk, int index) {
-    return new Span(memory.entriesOf(chunk), index, chunk.to);
+    return new Span(memory.entriesOf(chunk), index, chunk.endOfRun(index));
   }
 
   /** The first entries from {@code sequence} on; null if there are none. */
@@ -196,7 +198,9 @@ final class PartitionLog {
     long found = 0;
     for (PartitionChunk chunk : (first == null ? chunks : chunks.tailMap(first, true)).values()) {
       found +=
-          chunk.to - (chunk.firstSequence() >= sequence ? chunk.from : chunk.indexOf(sequence));
+          chunk.firstSequence() >= sequence
+              ? chunk.count()
+              : chunk.countFrom(chunk.indexOf(sequence));
     }
     return found;
   }
@@ -237,7 +241,7 @@ final class PartitionLog {
     for (PartitionChunk chunk : chunks.values()) {
       if (chunk.lastMillis() >= millis) {
         EntryBlock entries = memory.entriesOf(chunk);
-        for (int i = chunk.from; i < chunk.to; i++) {
+        for (int i = chunk.from; i < chunk.to; i = chunk.next(i + 1)) {
           if (entries.timestampMillis(i) >= millis) {
             return entries.sequence(i);
           }
@@ -322,7 +326,7 @@ final class PartitionLog {
 
   private static boolean isSparse(PartitionChunk chunk) {
     return chunk.count() <= PartitionChunk.MAX_ENTRIES / 4
-        && chunk.entries.length() <= COMPACTED_CHUNK_BYTES / 4;
+        && chunk.length() <= COMPACTED_CHUNK_BYTES / 4;
   }
 
   /** Keeps sparse chunks of a compacted log from adding up. */
@@ -331,9 +335,11 @@ final class PartitionLog {
     if (former == null || !isSparse(former.getValue())) {
       return;
     }
-    EntryBlock entries = new EntryBlock(0, 0);
+    EntryBlock entries =
+        new EntryBlock(
+            former.getValue().count() + chunk.count(), former.getValue().length() + chunk.length());
     for (PartitionChunk each : List.of(former.getValue(), chunk)) {
-      entries.append(each.entries, each.from, each.to);
+      each.copyTo(entries);
       memory.forget(each);
     }
     PartitionChunk merged = new PartitionChunk(entries);
@@ -355,8 +361,7 @@ final class PartitionLog {
   /** Captures all entries. Later changes of the log do not affect the result. */
   List<Slice> capture() {
     List<Slice> slices = new ArrayList<>(chunks.size());
-    BitSet nothing = new BitSet();
-    chunks.values().forEach(chunk -> slices.add(Slice.of(chunk, nothing, chunk::describe)));
+    chunks.values().forEach(chunk -> slices.add(Slice.of(chunk, chunk.gone(), chunk::describe)));
     return slices;
   }
 }
