@@ -131,6 +131,12 @@ public final class StoreCallMeter {
     };
   }
 
+  /** Counts a call that has no future. The result must receive its failure, or null. */
+  public Consumer<Throwable> beginAndCount() {
+    series().calls().increment();
+    return begin();
+  }
+
   /** Counts a call, and returns its {@code result}. */
   public <T> CompletableFuture<T> observe(Consumer<Throwable> begun, CompletableFuture<T> result) {
     if (this == NONE) {

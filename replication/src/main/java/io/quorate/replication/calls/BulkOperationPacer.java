@@ -22,6 +22,11 @@ public final class BulkOperationPacer {
   private static final long MAX_BYTES = 64 << 20;
   private static final int PART_OF_MEMORY = 4;
 
+  /** The limits for reads that start and end together. */
+  private static final int PAGE_READS = 128;
+
+  private static final int PAGE_BYTES = MIN_BYTES / 4;
+
   /** A queue of this length in front of the budget keeps the link busy. */
   private static final long QUEUE_NANOS = 50_000_000;
 
@@ -38,6 +43,10 @@ public final class BulkOperationPacer {
 
   private long allowedBytes = MIN_BYTES;
   private long startedBytes;
+
+  /** The reads in flight besides the first one of each page. */
+  private int furtherReads;
+
   private long fastestNanos = Long.MAX_VALUE;
 
   /**
@@ -56,7 +65,7 @@ public final class BulkOperationPacer {
   }
 
   synchronized boolean hasRoom(int operations) {
-    return operations < most && startedBytes < allowedBytes;
+    return operations + furtherReads < most && startedBytes < allowedBytes;
   }
 
   /** The bytes that a caller may gather before it passes them on. */
@@ -78,20 +87,34 @@ public final class BulkOperationPacer {
     return write(expectedBytes(), () -> operation.apply(this::saw));
   }
 
+  /** The number of values for the next call of {@link #readPatiently}. */
+  public int pageSize() {
+    int fitting = PAGE_BYTES / (OPERATION_BYTES + expectedBytes());
+    return Math.max(1, Math.min(fitting, Math.min(PAGE_READS, most / 8)));
+  }
+
   /**
-   * As {@link #read}, but repeats a read that has failed while other values kept arriving. No guess
-   * of their sizes can rule out that they have delayed it beyond its timeout.
+   * Starts and counts the reads of {@code values} values, which report their sizes. Repeats {@code
+   * page} if it has failed while other values kept arriving. No guess of their sizes can rule out
+   * that they have delayed it beyond its timeout.
    */
   public <T> CompletableFuture<T> readPatiently(
-      Function<IntConsumer, CompletableFuture<T>> operation) {
+      int values, Function<IntConsumer, CompletableFuture<T>> page) {
     long beforeBytes = readBytes();
-    return read(operation)
+    int bytes = values * (OPERATION_BYTES + expectedBytes()) - OPERATION_BYTES;
+    addFurtherReads(values - 1);
+    return write(bytes, () -> page.apply(this::saw))
+        .whenComplete((result, failure) -> addFurtherReads(1 - values))
         .exceptionallyCompose(
             failure ->
                 readBytes() - beforeBytes >= MIN_BYTES
                         && FailureInspector.cause(failure) instanceof RefusedException
-                    ? readPatiently(operation)
+                    ? readPatiently(values, page)
                     : CompletableFuture.failedFuture(failure));
+  }
+
+  private synchronized void addFurtherReads(int count) {
+    furtherReads += count;
   }
 
   private synchronized long readBytes() {

@@ -121,7 +121,7 @@ public final class KeyValueConverter<K, V> {
    * @throws RefusedException if the key cannot be decoded
    */
   public K read(Key key) {
-    return read(keys, key.bytes(), "key " + key);
+    return read(keys, key.bytes(), "key ", key);
   }
 
   /**
@@ -130,7 +130,7 @@ public final class KeyValueConverter<K, V> {
    * @throws RefusedException if the value cannot be decoded
    */
   public V read(Key key, byte[] bytes) {
-    return read(values, bytes, "value of key " + key);
+    return read(values, bytes, "value of key ", key);
   }
 
   /**
@@ -149,16 +149,16 @@ public final class KeyValueConverter<K, V> {
     return new Versioned<>(Optional.of(read(key, cell.value())), cell.tag(), left);
   }
 
-  private static <T> T read(Codec<T> codec, byte[] bytes, String what) {
+  private static <T> T read(Codec<T> codec, byte[] bytes, String what, Key key) {
     T value;
     try {
       value = codec.decode(bytes);
     } catch (Throwable e) {
       // Catches errors of users' code too: only this value is affected.
-      throw new RefusedException("the " + what + " cannot be read: " + e, e);
+      throw new RefusedException("the " + what + key + " cannot be read: " + e, e);
     }
     if (value == null) {
-      throw new RefusedException("the " + what + " cannot be read: its codec returned null");
+      throw new RefusedException("the " + what + key + " cannot be read: its codec returned null");
     }
     return value;
   }

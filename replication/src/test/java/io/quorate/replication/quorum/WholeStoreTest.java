@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
+import io.quorate.core.MetricsRegistry;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.replication.Versioned;
@@ -172,6 +173,44 @@ class WholeStoreTest {
       assertThat(found.get("k999").value()).contains("v999");
       assertThat(found.get("nobody").value()).isEmpty();
       assertThat(found).hasSize(3);
+    }
+  }
+
+  @Test
+  void a_bulk_read_of_many_pages_keeps_the_order_of_its_keys_and_counts_each() {
+    try (QuorumCluster cluster = new QuorumCluster(5, 3).ready()) {
+      Map<String, String> entries = entries(3_000);
+      await(cluster, cluster.store(0).putAll(entries));
+      cluster.nodes.get(2).crash();
+
+      Map<String, Versioned<String>> found =
+          await(cluster, cluster.store(1).getAll(entries.keySet()));
+
+      assertThat(List.copyOf(found.keySet())).isEqualTo(List.copyOf(entries.keySet()));
+      found.forEach((key, its) -> assertThat(its.value()).contains(entries.get(key)));
+      MetricsRegistry metrics = (MetricsRegistry) cluster.nodes.get(1).environment().metrics();
+      assertThat(
+              metrics.value(
+                  "store_calls_total", "kind", "quorum", "store", "quorum", "operation", "read"))
+          .isEqualTo(3_000);
+    }
+  }
+
+  @Test
+  void a_bulk_read_fails_if_the_quorum_is_lost_between_its_pages() {
+    try (QuorumCluster cluster = new QuorumCluster(5, 3).ready()) {
+      Map<String, String> entries = entries(3_000);
+      await(cluster, cluster.store(0).putAll(entries));
+      CompletableFuture<?> found = cluster.store(1).getAll(entries.keySet());
+      cluster.run(3);
+      cluster.nodes.get(0).crash();
+      cluster.nodes.get(2).crash();
+
+      cluster.simulation.runUntil(found::isDone, Duration.ofMinutes(5));
+
+      assertThatThrownBy(found::join)
+          .hasCauseInstanceOf(RefusedException.class)
+          .hasMessageContaining("no quorum");
     }
   }
 

@@ -11,7 +11,6 @@ import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.StoreCallMeter;
 import io.quorate.core.catalog.Spec;
-import io.quorate.core.checksum.SplitMix;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
@@ -56,9 +55,6 @@ import java.time.Duration;
 import java.util.AbstractMap.SimpleImmutableEntry;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
-import java.util.Iterator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -268,15 +264,16 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Versioned<V>> get(K key, ReadOptions options) {
-    return get(values.keyOf(key), required("options", options), false, bytes -> {});
-  }
-
-  private CompletableFuture<Versioned<V>> get(
-      Key key, ReadOptions options, boolean inBulk, IntConsumer size) {
+    Key its = values.keyOf(key);
+    Consistency level = required("options", options).consistency();
     return metered(
         meters.reads(),
         options.timeout(),
-        left -> get(key, options.consistency(), StoreCallRunner.nanosOf(left), inBulk, size));
+        left -> {
+          ReplyFuture<Versioned<V>> reply = new ReplyFuture<>(environment);
+          get(its, level, StoreCallRunner.nanosOf(left), null, reply::settle);
+          return reply;
+        });
   }
 
   @Override
@@ -287,30 +284,43 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   @Override
   public CompletableFuture<Map<K, Versioned<V>>> getAll(
       Collection<? extends K> keys, ReadOptions options) {
-    required("options", options);
-    Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
-    required("keys", keys).forEach(key -> found.put(key, Versioned.absent()));
-    BulkOperationPacer pace = pace(options.timeout());
-    return ReplyFuture.ofSteps(
-        environment,
-        () ->
-            BulkOperationRunner.each(
-                    shuffled(new ArrayList<>(found.keySet())),
-                    pace,
-                    (K key) ->
-                        pace.readPatiently(size -> get(values.keyOf(key), options, true, size))
-                            .thenAccept(its -> found.put(key, its)))
-                .thenApply(read -> found));
+    BulkReadSource source = new BulkReadSource(required("options", options));
+    PagedKeyReader<K, V> reader =
+        new PagedKeyReader<>(environment, source, pace(options.timeout()), required("keys", keys));
+    return ReplyFuture.ofSteps(environment, reader::readAll);
   }
 
-  /**
-   * Neighbours in a caller's list have similar sizes. In this order, the mean predicts the rest.
-   */
-  private static <T> Iterator<T> shuffled(List<T> keys) {
-    for (int i = keys.size() - 1; i > 0; i--) {
-      Collections.swap(keys, i, Math.floorMod(SplitMix.mix(i), i + 1));
+  private final class BulkReadSource implements PagedKeyReader.Source<K, V> {
+    private final ReadOptions options;
+
+    BulkReadSource(ReadOptions options) {
+      this.options = options;
     }
-    return keys.iterator();
+
+    @Override
+    public Key encode(K key) {
+      return values.keyOf(key);
+    }
+
+    @Override
+    public CompletableFuture<Void> whenOpen(Function<Duration, CompletableFuture<Void>> reads) {
+      return gate.pass(options.timeout(), reads);
+    }
+
+    @Override
+    public void read(
+        Key key, Duration timeout, IntConsumer size, BiConsumer<Versioned<V>, Throwable> end) {
+      Consumer<Throwable> metered = meters.reads().beginAndCount();
+      get(
+          key,
+          options.consistency(),
+          StoreCallRunner.nanosOf(timeout),
+          size,
+          (value, failure) -> {
+            metered.accept(failure);
+            end.accept(value, failure);
+          });
+    }
   }
 
   @Override
@@ -352,45 +362,48 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         () -> node == null ? 0 : node.bulkDelayNanos());
   }
 
-  private CompletableFuture<Versioned<V>> get(
-      Key its, Consistency level, long timeoutNanos, boolean inBulk, IntConsumer size) {
-    long startNanos = environment.clock().monotonicNanos();
-    ReplyFuture<Versioned<V>> reply = new ReplyFuture<>(environment);
-    node.submit(Operation.Kind.GET, its, level, null, 0, timeoutNanos, inBulk)
+  /** Reads one key; {@code bulkSize} is null unless the read is part of a bulk operation. */
+  private void get(
+      Key key,
+      Consistency level,
+      long timeoutNanos,
+      IntConsumer bulkSize,
+      BiConsumer<Versioned<V>, Throwable> end) {
+    // Only a codec of the application needs the time that is left.
+    long deadlineNanos =
+        values.isReadAtOnce() ? 0 : environment.clock().monotonicNanos() + timeoutNanos;
+    node.submit(Operation.Kind.GET, key, level, null, 0, timeoutNanos, bulkSize != null)
         .whenComplete(
             (outcome, failure) -> {
               if (failure != null) {
-                reply.settle(null, failure);
+                end.accept(null, failure);
                 return;
               }
-              if (outcome instanceof CoordinatorCore.Outcome.Done done) {
-                size.accept(done.cell().value().length);
+              if (bulkSize != null && outcome instanceof CoordinatorCore.Outcome.Done done) {
+                bulkSize.accept(done.cell().value().length);
               }
-              long tookNanos = environment.clock().monotonicNanos() - startNanos;
-              read(its, outcome, Duration.ofNanos(Math.max(1, timeoutNanos - tookNanos)))
-                  .whenComplete(reply::settle);
+              decode(key, outcome, deadlineNanos).whenComplete(end);
             });
-    return reply;
   }
 
   /** Runs on the loop, which only waits for the library's own codecs. */
-  private CompletableFuture<Versioned<V>> read(
-      Key key, CoordinatorCore.Outcome outcome, Duration left) {
-    CompletableFuture<Versioned<V>> result = new CompletableFuture<>();
-    FutureCombinators.orFail(
-        result,
-        () -> {
-          Cell cell = QuorumOutcomeConverter.cellOf(outcome);
-          long nowMillis = node.clock().wallMillis();
-          if (cell.isAbsentAt(nowMillis) || values.isReadAtOnce()) {
-            result.complete(values.versioned(key, cell, nowMillis));
-          } else {
-            FutureCombinators.pipe(
-                node.calls().aside(left, "the codec", () -> values.versioned(key, cell, nowMillis)),
-                result);
-          }
-        });
-    return result;
+  private CompletableFuture<Versioned<V>> decode(
+      Key key, CoordinatorCore.Outcome outcome, long deadlineNanos) {
+    try {
+      Cell cell = QuorumOutcomeConverter.cellOf(outcome);
+      long nowMillis = cell.expiryMillis() == 0 ? 0 : node.clock().wallMillis();
+      if (cell.isAbsentAt(nowMillis) || values.isReadAtOnce()) {
+        return CompletableFuture.completedFuture(values.versioned(key, cell, nowMillis));
+      }
+      long leftNanos = Math.max(1, deadlineNanos - environment.clock().monotonicNanos());
+      return node.calls()
+          .aside(
+              Duration.ofNanos(leftNanos),
+              "the codec",
+              () -> values.versioned(key, cell, nowMillis));
+    } catch (RuntimeException e) {
+      return CompletableFuture.failedFuture(e);
+    }
   }
 
   @Override
