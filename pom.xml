@@ -632,6 +632,7 @@
     <profile>
       <id>benchmarks</id>
       <modules>
+        <module>replication/adapters/parquet</module>
         <module>examples/benchmarks</module>
       </modules>
     </profile>

@@ -9,8 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -52,11 +50,8 @@ public final class TlsCluster {
   /** Opens all nodes in this JVM. */
   static List<Cluster> openAll(Path directory, int count) throws IOException {
     prepare(directory, count);
-    Set<Integer> ports = new TreeSet<>();
-    while (ports.size() < count) {
-      ports.add(LoopbackPorts.free());
-    }
-    return IntStream.range(0, count).mapToObj(i -> open(directory, List.copyOf(ports), i)).toList();
+    List<Integer> ports = LoopbackPorts.free(count);
+    return IntStream.range(0, count).mapToObj(i -> open(directory, ports, i)).toList();
   }
 
   static String name(int number) {

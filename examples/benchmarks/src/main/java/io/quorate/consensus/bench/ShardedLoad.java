@@ -1,0 +1,100 @@
+package io.quorate.consensus.bench;
+
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+
+/** Loads the sharded store of a real cluster from one thread, and measures the cost of a call. */
+final class ShardedLoad implements AutoCloseable {
+  private static final int KEYS = 5_000;
+
+  /** The calls of a turn. A routed call runs on the node that its key prefers. */
+  record Workload(boolean writes, boolean routed, int callersPerNode) {}
+
+  /**
+   * The outcome of a turn.
+   *
+   * @param capacity calls for each CPU second of the busiest node. For routed calls, each node also
+   *     bears an equal share of the calling thread, which finds the preferred node
+   * @param messages for each call
+   * @param writes system calls that write to a socket or a file, for each call
+   */
+  record Turn(double capacity, double messages, double writes, long failures) {}
+
+  private final SplittableRandom random = new SplittableRandom(1);
+  private final byte[] value = new byte[100];
+  private final ClusterPeer peer;
+  private final int nodes;
+
+  ShardedLoad(Path directory, int nodes) throws Exception {
+    this.peer = new ClusterPeer(directory, nodes, ClusterPeer.Route.SHARDS_ON_ALL_NODES);
+    this.nodes = nodes;
+  }
+
+  Turn run(Workload workload, double seconds) throws InterruptedException, IOException {
+    peer.routeByKey(workload.routed);
+    Load.Operation call = slot -> workload.writes ? peer.put(key(), value) : peer.read(key());
+    AtomicLong calls = new AtomicLong();
+    long messagesBefore = peer.messages();
+    long writesBefore = writeCalls();
+    Map<Thread, Long> before = cpuNanos();
+    Load.Outcome outcome =
+        Load.run(
+            workload.callersPerNode * nodes,
+            seconds,
+            slot -> call.apply(slot).thenRun(calls::incrementAndGet));
+    Map<Thread, Long> spent = cpuNanos();
+    spent.replaceAll((thread, after) -> Math.max(0, after - before.getOrDefault(thread, 0L)));
+    long routingNanos = workload.routed ? spent.get(Thread.currentThread()) / nodes : 0;
+    double count = calls.get();
+    return new Turn(
+        count * 1e9 / (busiestNanos(spent) + routingNanos),
+        (peer.messages() - messagesBefore) / count,
+        (writeCalls() - writesBefore) / count,
+        outcome.failures());
+  }
+
+  private long busiestNanos(Map<Thread, Long> spent) {
+    long[] nanos = new long[nodes];
+    spent.forEach(
+        (thread, itsNanos) -> {
+          for (int node = 0; node < nodes; node++) {
+            if (thread.getName().contains(TlsCluster.name(node))) {
+              nanos[node] += itsNanos;
+            }
+          }
+        });
+    return Arrays.stream(nanos).max().orElseThrow();
+  }
+
+  private static Map<Thread, Long> cpuNanos() {
+    return Thread.getAllStackTraces().keySet().stream()
+        .collect(
+            Collectors.toMap(
+                thread -> thread,
+                thread -> ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.getId())));
+  }
+
+  private static long writeCalls() throws IOException {
+    return Files.readAllLines(Path.of("/proc/self/io")).stream()
+        .filter(line -> line.startsWith("syscw: "))
+        .mapToLong(line -> Long.parseLong(line.split(" ")[1]))
+        .sum();
+  }
+
+  private byte[] key() {
+    return ByteBuffer.allocate(Long.BYTES).putLong(random.nextInt(KEYS)).array();
+  }
+
+  @Override
+  public void close() {
+    peer.close();
+  }
+}
