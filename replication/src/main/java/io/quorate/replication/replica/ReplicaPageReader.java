@@ -79,9 +79,7 @@ public final class ReplicaPageReader implements KeyPageSource {
       CompletableFuture<Optional<Cell>> cell = table.read(key);
       if (!cell.isDone() || cell.isCompletedExceptionally()) {
         int after = i + 1;
-        if (!table.store().isWritable()) {
-          limitWait(cell, result);
-        }
+        limitWait(cell, result);
         cell.whenComplete(
             (its, failure) -> {
               if (failure == null) {
@@ -98,12 +96,30 @@ public final class ReplicaPageReader implements KeyPageSource {
     loop.execute(() -> result.complete(page));
   }
 
+  /** Reads one key. Fails instead of waiting for room on a full disk. */
+  public CompletableFuture<Optional<Cell>> value(Key key) {
+    CompletableFuture<Optional<Cell>> cell = table.read(key);
+    if (cell.isDone()) {
+      return cell;
+    }
+    CompletableFuture<Optional<Cell>> result = cell.copy();
+    limitWait(cell, result);
+    return result;
+  }
+
   /** A read waits until its value is durable, which a full disk may postpone without limit. */
-  private void limitWait(CompletableFuture<?> cell, CompletableFuture<KeyScanPage> result) {
+  private void limitWait(CompletableFuture<?> cell, CompletableFuture<?> result) {
     String reason = "a write waits for room on this node's disk; free some space, and try again";
     EventLoop.Timer limit =
         loop.schedule(
-            FULL_DISK_NANOS, () -> result.completeExceptionally(new RefusedException(reason)));
+            FULL_DISK_NANOS,
+            () -> {
+              if (table.store().isWritable()) {
+                limitWait(cell, result);
+              } else {
+                result.completeExceptionally(new RefusedException(reason));
+              }
+            });
     cell.whenComplete((its, failure) -> limit.cancel());
   }
 }

@@ -438,9 +438,8 @@ final class QuorumPageReader implements AutoCloseable {
     if (its.cell().isTombstone() || !its.isAgreed()) {
       return CompletableFuture.completedFuture(Optional.of(its.cell()).filter(Cell::isTombstone));
     }
-    return table
-        .read(its.key())
-        .exceptionally(damaged -> Optional.empty())
+    return own.value(its.key())
+        .exceptionally(unreadable -> Optional.empty())
         .thenApply(held -> held.filter(cell -> cell.tag().equals(its.cell().tag())));
   }
 
