@@ -1,6 +1,6 @@
 package io.quorate.replication.data;
 
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /** Splits a row of CSV into cells. */
@@ -11,43 +11,58 @@ final class CsvCellSplitter {
    */
   private static final int MAX_CELLS = 1 << 20;
 
+  private static final int USUAL_CELLS = 16;
+
   private CsvCellSplitter() {}
 
   static List<String> parse(String row, char separator) {
-    return parse(row, separator, false);
+    return split(row, separator, false, USUAL_CELLS).texts();
   }
 
-  /** With {@code skipsBlanks}, blanks after a separator are no part of the cell. */
-  static List<String> parse(String row, char separator, boolean skipsBlanks) {
-    List<String> cells = new ArrayList<>();
+  /**
+   * Finds the cells of {@code row}.
+   *
+   * @param skipsBlanks whether blanks after a separator are no part of the cell
+   * @param expected the likely number of cells; at least 1
+   */
+  static CsvCells split(String row, char separator, boolean skipsBlanks, int expected) {
+    int[] bounds = new int[2 * expected];
+    int length = row.length();
+    int count = 0;
     int at = 0;
     while (true) {
-      while (skipsBlanks && at > 0 && separator != ' ' && row.startsWith(" ", at)) {
+      while (skipsBlanks && at > 0 && separator != ' ' && at < length && row.charAt(at) == ' ') {
         at++;
       }
+      if (2 * count == bounds.length) {
+        bounds = Arrays.copyOf(bounds, 2 * bounds.length);
+      }
+      char first = at < length ? row.charAt(at) : 0;
       int end;
-      if (at < row.length() && row.charAt(at) == '"') {
+      if (first == '"') {
         end = closing(row, at + 1);
-        cells.add(row.substring(at + 1, end).replace("\"\"", "\""));
+        bounds[2 * count] = at + 1;
+        bounds[2 * count + 1] = ~end;
         end++;
-        if (end < row.length() && row.charAt(end) != separator) {
-          throw new IllegalArgumentException(
-              "a quote inside an unquoted cell, after " + cells.get(cells.size() - 1));
+        if (end < length && row.charAt(end) != separator) {
+          String cell = new CsvCells(row, bounds, count + 1).text(count);
+          throw new IllegalArgumentException("a quote inside an unquoted cell, after " + cell);
         }
       } else {
         end = row.indexOf(separator, at);
-        end = end < 0 ? row.length() : end;
-        String cell = row.substring(at, end);
-        if (isCutQuote(cell)) {
-          throw new IllegalArgumentException("a space before an opening quote: " + cell);
+        end = end < 0 ? length : end;
+        if (first == ' ' && isCutQuote(row.substring(at, end))) {
+          throw new IllegalArgumentException(
+              "a space before an opening quote: " + row.substring(at, end));
         }
-        cells.add(cell);
+        bounds[2 * count] = at;
+        bounds[2 * count + 1] = end;
       }
-      if (cells.size() == MAX_CELLS) {
+      if (++count == MAX_CELLS) {
         throw new IllegalArgumentException("more than " + MAX_CELLS + " cells");
       }
-      if (end >= row.length()) {
-        return cells;
+      if (end >= length) {
+        return new CsvCells(row, bounds, count);
       }
       at = end + 1;
     }
@@ -58,9 +73,6 @@ final class CsvCellSplitter {
    * quotes.
    */
   private static boolean isCutQuote(String cell) {
-    if (cell.isEmpty() || cell.charAt(0) != ' ') {
-      return false;
-    }
     String text = cell.strip();
     return text.startsWith("\"") && (text.length() == 1 || !text.endsWith("\""));
   }

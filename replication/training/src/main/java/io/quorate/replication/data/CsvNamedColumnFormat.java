@@ -31,15 +31,13 @@ record CsvNamedColumnFormat<E>(String separators, Parser<CsvRow, E> parser)
 
     @Override
     public E parse(String text) throws Exception {
-      List<String> cells = CsvCellSplitter.parse(text, dialect.separator(), true);
-      boolean tooMany =
-          cells.size() > width && cells.stream().skip(width).anyMatch(cell -> !cell.isBlank());
-      if (cells.size() < width || tooMany) {
+      CsvCells cells = CsvCellSplitter.split(text, dialect.separator(), true, width);
+      if (cells.filled(width) != width) {
         throw new IllegalArgumentException(
             "expected "
                 + width
                 + " cells as in the first line, found "
-                + cells.size()
+                + cells.count()
                 + "; the first line is: "
                 + first);
       }

@@ -1,5 +1,6 @@
 package io.quorate.replication.data;
 
+import java.util.Collections;
 import java.util.List;
 
 /** A format of rows of numbers, with or without a header. */
@@ -18,11 +19,11 @@ record CsvNumberFormat<E>(Parser<List<String>, E> parser) implements CsvDialect.
   public Parser<String, E> parser(CsvDialect dialect, String header) {
     return text -> {
       List<String> cells = CsvCellSplitter.parse(text, dialect.separator());
-      int end = cells.size();
-      while (end > 1 && cells.get(end - 1).isBlank()) {
-        end--;
+      while (cells.size() > 1 && cells.get(cells.size() - 1).isBlank()) {
+        cells.remove(cells.size() - 1);
       }
-      return parser.parse(cells.subList(0, end).stream().map(dialect::normalize).toList());
+      cells.replaceAll(dialect::normalize);
+      return parser.parse(Collections.unmodifiableList(cells));
     };
   }
 }

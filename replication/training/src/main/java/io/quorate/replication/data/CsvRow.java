@@ -1,16 +1,15 @@
 package io.quorate.replication.data;
 
 import io.quorate.core.argument.Text;
-import java.util.List;
 import java.util.OptionalDouble;
 
 /** A row of a table with named columns. Immutable. */
 public final class CsvRow {
   private final CsvColumns columns;
-  private final List<String> cells;
+  private final CsvCells cells;
   private final CsvDialect dialect;
 
-  CsvRow(CsvColumns columns, List<String> cells, CsvDialect dialect) {
+  CsvRow(CsvColumns columns, CsvCells cells, CsvDialect dialect) {
     this.dialect = dialect;
     this.columns = columns;
     this.cells = cells;
@@ -23,7 +22,7 @@ public final class CsvRow {
    * @throws IllegalArgumentException if the file has no such column
    */
   public String text(String column) {
-    return cells.get(columns.indexOf(column));
+    return cells.text(columns.indexOf(column));
   }
 
   /**
@@ -35,7 +34,11 @@ public final class CsvRow {
    *     column
    */
   public double number(String column) {
-    return optionalNumber(column)
+    double plain = plainNumber(column);
+    if (!Double.isNaN(plain)) {
+      return plain;
+    }
+    return otherNumber(column)
         .orElseThrow(
             () ->
                 new IllegalArgumentException(
@@ -50,12 +53,17 @@ public final class CsvRow {
    * {@code null}. Otherwise fails as {@link #number} does.
    */
   public OptionalDouble optionalNumber(String column) {
-    String cell = text(column);
-    double plain = dialect.hasDecimalPoints() ? PlainDecimalParser.parse(cell) : Double.NaN;
-    if (!Double.isNaN(plain)) {
-      return OptionalDouble.of(plain);
-    }
-    String text = dialect.normalize(cell);
+    double plain = plainNumber(column);
+    return Double.isNaN(plain) ? otherNumber(column) : OptionalDouble.of(plain);
+  }
+
+  /** NaN unless the cell has the usual form, and its mark is unambiguous. */
+  private double plainNumber(String column) {
+    return dialect.hasDecimalPoints() ? cells.plainNumber(columns.indexOf(column)) : Double.NaN;
+  }
+
+  private OptionalDouble otherNumber(String column) {
+    String text = dialect.normalize(text(column));
     if (CsvDialect.isMissing(text)) {
       return OptionalDouble.empty();
     }

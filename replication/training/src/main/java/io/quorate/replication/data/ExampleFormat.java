@@ -80,6 +80,7 @@ public interface ExampleFormat<E> {
   /**
    * Rows of numbers with any separator of {@link #csvByName(Parser)}. A header is optional, and is
    * skipped. The parser gets numbers with a decimal point, and no empty cells at the end of a row.
+   * A first row {@code 0,1,2} is pandas' header; {@code 0,1} is one only above fractions.
    */
   static <E> ExampleFormat<E> csvOfNumbers(Parser<List<String>, E> parser) {
     return new CsvNumberFormat<>(parser);

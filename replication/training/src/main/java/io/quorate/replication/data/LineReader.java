@@ -2,7 +2,10 @@ package io.quorate.replication.data;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -27,6 +30,11 @@ final class LineReader<E> implements TextReader<E> {
   /** The first line of some spreadsheet exports, which names the separator. */
   private static final Pattern HINT =
       Pattern.compile("\ufeff?\"?sep=(.)\"?(\r|\n|$)", Pattern.DOTALL);
+
+  private static final VarHandle WORDS =
+      MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
+
+  private static final long ONES = 0x0101_0101_0101_0101L;
 
   private final InputStream in;
 
@@ -264,6 +272,9 @@ final class LineReader<E> implements TextReader<E> {
   private boolean copyOrdinaryBytes() {
     int last = Math.min(end, next + line.length - length);
     int stop = next;
+    while (stop + Long.BYTES <= last && isOrdinary((long) WORDS.get(buffer, stop))) {
+      stop += Long.BYTES;
+    }
     while (stop < last && buffer[stop] != '\n' && buffer[stop] != '\r' && buffer[stop] != '"') {
       stop++;
     }
@@ -273,6 +284,17 @@ final class LineReader<E> implements TextReader<E> {
     length += count;
     offset += count;
     return count > 0;
+  }
+
+  /** Returns true only if none of the eight bytes is a line break or a quote. */
+  private static boolean isOrdinary(long word) {
+    return (find(word, '\n') | find(word, '\r') | find(word, '"')) == 0;
+  }
+
+  /** Returns 0 if and only if no byte of {@code word} equals {@code wanted}. */
+  private static long find(long word, char wanted) {
+    long difference = word ^ (ONES * wanted);
+    return (difference - ONES) & ~difference & (ONES << 7);
   }
 
   private boolean isFollowedByLineFeed() throws IOException {
@@ -310,11 +332,13 @@ final class LineReader<E> implements TextReader<E> {
   private String text(long begin, boolean first) throws IOException {
     boolean carriage = length > 0 && line[length - 1] == '\r';
     try {
-      String text =
-          StandardCharsets.UTF_8
-              .newDecoder()
-              .decode(ByteBuffer.wrap(line, 0, carriage ? length - 1 : length))
-              .toString();
+      int bytes = carriage ? length - 1 : length;
+      String text = new String(line, 0, bytes, StandardCharsets.UTF_8);
+      if (text.indexOf('\ufffd') >= 0) {
+        // Only the slower decoder tells malformed bytes from a stored replacement character.
+        ByteBuffer encoded = ByteBuffer.wrap(line, 0, bytes);
+        text = StandardCharsets.UTF_8.newDecoder().decode(encoded).toString();
+      }
       if (text.indexOf('\0') >= 0) {
         throw new BrokenExampleException(
             begin, number - begin, "has zero bytes: the file is damaged, or not text in UTF-8");
