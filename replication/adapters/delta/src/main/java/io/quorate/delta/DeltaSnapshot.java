@@ -195,6 +195,10 @@ final class DeltaSnapshot {
     }
   }
 
+  boolean hasDeletedRows(String file) {
+    return files.containsKey(file) && files.get(file).deletions.isPresent();
+  }
+
   private DataFile file(String name) throws IOException {
     DataFile file = files.get(name);
     if (file == null) {

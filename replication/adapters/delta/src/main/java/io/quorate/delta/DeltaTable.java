@@ -103,8 +103,20 @@ public final class DeltaTable implements ParquetTable {
     return folder.bytes(file);
   }
 
+  /** Refuses a file with deleted rows, which only {@code ParquetFormat} leaves out. */
   @Override
   public InputStream open(String file, long from) throws IOException {
+    if (snapshot.hasDeletedRows(file)) {
+      throw new IOException(
+          file
+              + " has deleted rows: pass the DeltaTable itself to FileBatches, and wrap only the"
+              + " folder below it");
+    }
+    return openStored(file, from);
+  }
+
+  @Override
+  public InputStream openStored(String file, long from) throws IOException {
     return folder.open(file, from);
   }
 

@@ -13,6 +13,7 @@ import io.quorate.replication.data.FileBatchOptions;
 import io.quorate.replication.data.FileBatches;
 import io.quorate.replication.data.IndexedFormat;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -111,6 +112,31 @@ class DeltaTableTest {
   void without_the_adapter_the_table_is_refused() {
     assertThatThrownBy(() -> epoch(DataFolder.of(tables.resolve("history")), 0, List.of("id")))
         .hasMessageContainingAll("Delta Lake", "quorate-delta", "quorate-spark");
+  }
+
+  @Test
+  void a_folder_that_would_hide_the_deleted_rows_is_refused() throws IOException {
+    DeltaTable table = table("vectors");
+    DataFolder wrapper =
+        new DataFolder() {
+          @Override
+          public List<String> files() {
+            return table.files();
+          }
+
+          @Override
+          public long bytes(String file) throws IOException {
+            return table.bytes(file);
+          }
+
+          @Override
+          public InputStream open(String file, long from) throws IOException {
+            return table.open(file, from);
+          }
+        };
+
+    assertThatThrownBy(() -> epoch(wrapper, 0, List.of("id")))
+        .hasMessageContaining("has deleted rows: pass the DeltaTable itself");
   }
 
   @Test

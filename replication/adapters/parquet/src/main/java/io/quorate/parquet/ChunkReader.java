@@ -31,6 +31,9 @@ import org.apache.parquet.io.api.Binary;
 final class ChunkReader implements DataPageDecoder.Chunk {
   private static final int HEADER_BUFFER_BYTES = 256;
 
+  /** A larger page is allocated while it is decompressed, since its header may be damaged. */
+  private static final int MAX_TRUSTED_BYTES = 4 << 20;
+
   /** A page as it is stored; the body is empty if it was not needed. */
   private record Stored(PageHeader header, byte[] body, long end) {}
 
@@ -40,6 +43,7 @@ final class ChunkReader implements DataPageDecoder.Chunk {
   private final FolderFile file;
   private final SharedPageCache shared;
   private final LeafColumn leaf;
+  private final boolean isList;
   private final ColumnChunkMetaData chunk;
   private final PageOffsetIndex starts;
 
@@ -47,6 +51,12 @@ final class ChunkReader implements DataPageDecoder.Chunk {
   private long offset;
 
   private long rows;
+
+  /** The numbers of the rows {@code [aheadStart, aheadEnd)}. Empty for other kinds of leaves. */
+  private final long[] ahead;
+
+  private long aheadStart;
+  private long aheadEnd;
 
   /** Null while they are not in memory. */
   private DataPageDecoder page;
@@ -61,6 +71,9 @@ final class ChunkReader implements DataPageDecoder.Chunk {
     this.file = footer.file();
     this.shared = footer.pages();
     this.leaf = leaf;
+    this.isList = leaf.isList();
+    boolean hasNumbers = !isList && NumberPageReader.reads(leaf.stored());
+    this.ahead = new long[hasNumbers ? NumberPageReader.BATCH_VALUES : 0];
     this.chunk = chunk;
     long first = chunk.getStartingPos();
     this.starts = shared.get(first, PageOffsetIndex.class, () -> new PageOffsetIndex(first));
@@ -75,7 +88,27 @@ final class ChunkReader implements DataPageDecoder.Chunk {
   }
 
   private InputStream open(long from) throws IOException {
-    return new BufferedInputStream(file.folder().open(file.name(), from), HEADER_BUFFER_BYTES);
+    return new BufferedInputStream(file.open(from), HEADER_BUFFER_BYTES);
+  }
+
+  /**
+   * Reads a row without an allocation if it is a single number, as the rows before it were.
+   * Otherwise returns false, and the caller uses {@link #read}.
+   */
+  boolean readNumber(long row, long[] into, int index) {
+    if (row >= aheadEnd) {
+      if (ahead.length == 0 || page == null || rows != row) {
+        return false;
+      }
+      aheadStart = row;
+      rows += page.readNumbers(ahead);
+      aheadEnd = rows;
+      if (row == aheadEnd) {
+        return false;
+      }
+    }
+    into[index] = ahead[(int) (row - aheadStart)];
+    return true;
   }
 
   /** Reads a row of the row group. Rows must be requested in ascending order. */
@@ -98,7 +131,7 @@ final class ChunkReader implements DataPageDecoder.Chunk {
     LeafValueBuffer cells = new LeafValueBuffer();
     page.read(cells);
     // A list may continue on the next page.
-    while (leaf.isList() && hasEntry(rows) && !page.beginsRow()) {
+    while (isList && hasEntry(rows) && !page.beginsRow()) {
       page.read(cells);
     }
     return cells;
@@ -132,7 +165,7 @@ final class ChunkReader implements DataPageDecoder.Chunk {
    * version 11 wrote the number of values there.
    */
   private boolean endsBefore(PageHeader header, long row) {
-    return !leaf.isList() && rows + valuesOf(header) <= row;
+    return !isList && rows + valuesOf(header) <= row;
   }
 
   private static int valuesOf(PageHeader header) {
@@ -199,11 +232,14 @@ final class ChunkReader implements DataPageDecoder.Chunk {
     CompressionCodecFactory codecs = new CodecFactory(new PlainParquetConfiguration(), 0);
     try {
       BytesInput packed = BytesInput.from(bytes, from, bytes.length - from);
-      return codecs
-          .getDecompressor(chunk.getCodec())
-          .decompress(packed, size)
-          .toInputStream()
-          .readNBytes(size);
+      InputStream in =
+          codecs.getDecompressor(chunk.getCodec()).decompress(packed, size).toInputStream();
+      if (size > MAX_TRUSTED_BYTES) {
+        return in.readNBytes(size);
+      }
+      byte[] unpacked = new byte[size];
+      int count = in.readNBytes(unpacked, 0, size);
+      return count == size ? unpacked : Arrays.copyOf(unpacked, count);
     } finally {
       codecs.release();
     }

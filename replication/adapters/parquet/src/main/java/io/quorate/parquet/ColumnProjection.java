@@ -41,6 +41,9 @@ final class ColumnProjection {
   private final Map<String, Field> fields = new HashMap<>();
   private final Map<String, Optional<String>> partitions = new HashMap<>();
 
+  /** The chosen columns that need no conversion. The caller's own strings are the fastest keys. */
+  private final Map<String, LeafColumn> plainNumbers = new HashMap<>();
+
   private final Map<List<String>, ChronoUnit> durations;
   private final Set<String> timestamps;
 
@@ -74,6 +77,10 @@ final class ColumnProjection {
     }
     for (String column : chosen) {
       if (fields.containsKey(column)) {
+        List<LeafColumn> own = fields.get(column).leaves;
+        if (own.size() == 1 && own.get(0).isPlainNumber()) {
+          plainNumbers.put(column, own.get(0));
+        }
         continue;
       }
       if (!constants.containsKey(column)
@@ -186,6 +193,11 @@ final class ColumnProjection {
 
   List<LeafColumn> leaves() {
     return leaves;
+  }
+
+  /** The leaf of {@code column}; null unless it is the only one, and a plain number. */
+  LeafColumn plainNumber(String column) {
+    return plainNumbers.get(column);
   }
 
   boolean isPartition(String column) {

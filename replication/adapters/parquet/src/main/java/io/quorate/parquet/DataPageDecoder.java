@@ -27,7 +27,12 @@ final class DataPageDecoder {
   private final int bytes;
   private final LevelDecoder repetitions;
   private final LevelDecoder definitions;
-  private final ValuesReader values;
+  private final int maxLevel;
+
+  /** Exactly one of these two is null. */
+  private NumberPageReader numbers;
+
+  private ValuesReader values;
 
   /** The entries that are left, and the repetition level of the first of them. */
   private int left;
@@ -38,6 +43,7 @@ final class DataPageDecoder {
     this.leaf = leaf;
     this.bytes = header.getUncompressed_page_size();
     ColumnDescriptor column = leaf.column();
+    this.maxLevel = column.getMaxDefinitionLevel();
     ByteBufferInputStream in;
     Encoding encoding;
     if (header.isSetData_page_header_v2()) {
@@ -61,12 +67,25 @@ final class DataPageDecoder {
       definitions = levels(page.getDefinition_level_encoding(), ValuesType.DEFINITION_LEVEL, in);
       encoding = of(page.getEncoding());
     }
-    values =
-        encoding.usesDictionary()
-            ? new DictionaryPageReader(chunk.dictionary())
-            : encoding.getValuesReader(column, ValuesType.VALUES);
-    values.initFromPage(left, in);
+    boolean isNumber = NumberPageReader.reads(leaf.stored());
+    if (encoding.usesDictionary() && isNumber) {
+      numbers = new NumberPageReader.Indexed(leaf.stored(), chunk.dictionary(), ids(in));
+    } else if (encoding.usesDictionary()) {
+      values = new DictionaryPageReader(chunk.dictionary(), ids(in));
+    } else if (encoding == Encoding.PLAIN && isNumber) {
+      numbers = new NumberPageReader.Plain(leaf.stored(), in.slice(in.available()));
+    } else {
+      values = encoding.getValuesReader(column, ValuesType.VALUES);
+      values.initFromPage(left, in);
+    }
     repetition = left > 0 ? repetitions.next() : 0;
+  }
+
+  /** A page of nulls may omit even the bit width. */
+  private static RunLengthDecoder ids(ByteBufferInputStream in) throws IOException {
+    return in.available() > 0
+        ? new RunLengthDecoder(in.read(), in.slice(in.available()))
+        : new RunLengthDecoder(1, ByteBuffer.allocate(0));
   }
 
   static Encoding of(org.apache.parquet.format.Encoding stored) {
@@ -122,11 +141,28 @@ final class DataPageDecoder {
       passed = (int) Math.min(rows, left);
       left -= passed;
     }
-    int present = definitions.count(before - left, leaf.column().getMaxDefinitionLevel());
-    if (present > 0) {
+    int present = definitions.count(before - left, maxLevel);
+    if (numbers != null) {
+      numbers.skip(present);
+    } else if (present > 0) {
       values.skip(present);
     }
     return passed;
+  }
+
+  /**
+   * Reads the next entries of a leaf without lists, as far as they are known to be numbers and not
+   * null. Returns their count, which may be 0.
+   */
+  int readNumbers(long[] into) {
+    int most = (int) Math.min(definitions.repeats(maxLevel), Math.min(left, into.length));
+    if (numbers == null || most <= 0) {
+      return 0;
+    }
+    int count = numbers.next(into, most);
+    definitions.count(count, maxLevel);
+    left -= count;
+    return count;
   }
 
   /** Adds the next entry to the values of its row. */
@@ -135,12 +171,14 @@ final class DataPageDecoder {
     if (beginsRow()) {
       into.firstLevel = level;
     }
-    if (level < leaf.column().getMaxDefinitionLevel()) {
+    if (level < maxLevel) {
       if (leaf.isElement(level)) {
         into.addGap();
       } else {
         into.hasNull |= (leaf.emptyLevels() >> level & 1) == 0;
       }
+    } else if (numbers != null) {
+      into.add(numbers.next());
     } else {
       switch (leaf.stored()) {
         case BOOLEAN -> into.add(values.readBoolean() ? 1 : 0);

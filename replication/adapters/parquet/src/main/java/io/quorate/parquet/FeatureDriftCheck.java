@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -16,21 +15,16 @@ import java.util.stream.Stream;
 /**
  * Finds the features whose values differ between the blocks of a sample. Ids and dates differ too,
  * but mixing a table for their sake would only multiply its reads. They are recognized by their
- * type, by their order within a block, or by ranges that hardly overlap. Not thread-safe.
+ * type, by their order within a block, or by ranges that ascend. Not thread-safe.
  */
 final class FeatureDriftCheck implements RowSample.Check {
   private static final Pattern DATE = Pattern.compile("\\d{4}-\\d\\d(\\D.*)?");
-  private static final Pattern INTEGER = Pattern.compile("-?\\d+");
 
-  /** In standard deviations. Most features of a growing table drift by less, and get a warning. */
+  /** In standard deviations. Most features of a growing table drift by less. */
   private static final double MIN_SHIFT = 0.4;
 
-  /** The lowest and the highest value of a block in the file with the number {@code file}. */
-  private record Range(int file, Value min, Value max) {
-    boolean overlaps(Range other) {
-      return min.compare(other.max) < 0 && other.min.compare(max) < 0;
-    }
-  }
+  /** The lowest and the highest value of a block. */
+  private record Range(Value min, Value max) {}
 
   /** The findings about one stored column. */
   private static final class Column {
@@ -43,37 +37,12 @@ final class FeatureDriftCheck implements RowSample.Check {
     /** True while each block is sorted and varies, as ids do even if each file restarts them. */
     boolean isSorted = true;
 
-    boolean differs() {
-      return isSuspect()
-          && (hasEmptyBlock || (shift >= MIN_SHIFT && (isFlag() || overlapsMostly())));
-    }
-
     /** A day number and the number of a device look alike, whereas a range of ids ascends. */
-    boolean isDoubtful() {
-      return isSuspect() && !differs() && !ascends();
-    }
-
-    private boolean isSuspect() {
-      return drifts && !isTime && !isSorted;
-    }
-
-    private boolean isFlag() {
-      return ranges.stream().flatMap(range -> Stream.of(range.min, range.max)).distinct().count()
-          <= 2;
-    }
-
-    /** Compares different files if there are several, since each may have been shuffled. */
-    private boolean overlapsMostly() {
-      boolean hasOneFile = ranges.get(0).file == ranges.get(ranges.size() - 1).file;
-      int balance = 0;
-      for (int i = 0; i < ranges.size(); i++) {
-        for (Range earlier : ranges.subList(0, i)) {
-          if (hasOneFile || earlier.file != ranges.get(i).file) {
-            balance += earlier.overlaps(ranges.get(i)) ? 1 : -1;
-          }
-        }
-      }
-      return balance >= 0;
+    boolean differs() {
+      return drifts
+          && !isTime
+          && !isSorted
+          && (hasEmptyBlock || (shift >= MIN_SHIFT && !ascends()));
     }
 
     private boolean ascends() {
@@ -89,15 +58,12 @@ final class FeatureDriftCheck implements RowSample.Check {
   /** The values of the columns that come from folder names. */
   private final Map<String, Set<String>> partitions = new TreeMap<>();
 
-  private int files;
-
   FeatureDriftCheck(List<String> features) {
     this.features = features;
   }
 
   @Override
   public void addFile(ColumnProjection columns) {
-    files++;
     for (String feature : features) {
       if (columns.isPartition(feature)) {
         columns
@@ -120,7 +86,7 @@ final class FeatureDriftCheck implements RowSample.Check {
     }
     Value min = Collections.min(values, Value::compare);
     Value max = Collections.max(values, Value::compare);
-    column.ranges.add(new Range(files, min, max));
+    column.ranges.add(new Range(min, max));
     column.isSorted &= min.compare(max) < 0 && (isOrdered(values, 1) || isOrdered(values, -1));
   }
 
@@ -142,24 +108,11 @@ final class FeatureDriftCheck implements RowSample.Check {
 
   /** The features that a step must mix. */
   List<String> differing() {
-    return select(Column::differs, values -> !all(values, DATE) && !all(values, INTEGER));
-  }
-
-  /** The ignored columns that may be categories instead of dates or ids. */
-  List<String> doubtful() {
-    return select(Column::isDoubtful, values -> all(values, INTEGER));
-  }
-
-  private List<String> select(Predicate<Column> ofStored, Predicate<Set<String>> ofPartitions) {
     return Stream.concat(
-            stored.keySet().stream().filter(name -> ofStored.test(stored.get(name))),
+            stored.keySet().stream().filter(name -> stored.get(name).differs()),
             partitions.keySet().stream()
                 .filter(name -> partitions.get(name).size() > 1)
-                .filter(name -> ofPartitions.test(partitions.get(name))))
+                .filter(name -> !partitions.get(name).stream().allMatch(DATE.asMatchPredicate())))
         .toList();
-  }
-
-  private static boolean all(Set<String> values, Pattern pattern) {
-    return values.stream().allMatch(pattern.asMatchPredicate());
   }
 }

@@ -14,6 +14,13 @@ record FolderFile(DataFolder folder, String name) implements InputFile {
     return folder.bytes(name);
   }
 
+  /** Reads the stored bytes, beginning at {@code from}. */
+  InputStream open(long from) throws IOException {
+    return folder instanceof ParquetTable table
+        ? table.openStored(name, from)
+        : folder.open(name, from);
+  }
+
   @Override
   public SeekableInputStream newStream() {
     Cursor cursor = new Cursor();
@@ -54,7 +61,7 @@ record FolderFile(DataFolder folder, String name) implements InputFile {
     @Override
     public int read(byte[] target, int from, int length) throws IOException {
       if (open == null) {
-        open = folder.open(name, position);
+        open = FolderFile.this.open(position);
       }
       int count = open.read(target, from, length);
       position += Math.max(0, count);

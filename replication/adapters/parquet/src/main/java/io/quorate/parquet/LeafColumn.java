@@ -129,6 +129,18 @@ record LeafColumn(
     return column.getMaxRepetitionLevel() > 0;
   }
 
+  /** Returns whether the stored bits are those of a double or a signed long. */
+  boolean isPlainNumber() {
+    return kind == Kind.FLOAT
+        ? !isBinary()
+        : kind == Kind.INTEGER && duration.isEmpty() && !isUnsigned();
+  }
+
+  /** The value of a {@linkplain #isPlainNumber plain} number. */
+  double plainNumber(long bits) {
+    return kind == Kind.FLOAT ? Double.longBitsToDouble(bits) : (double) bits;
+  }
+
   boolean isBinary() {
     return stored() == PrimitiveTypeName.BINARY
         || stored() == PrimitiveTypeName.FIXED_LEN_BYTE_ARRAY

@@ -4,6 +4,11 @@ package io.quorate.parquet;
 interface LevelDecoder {
   int next();
 
+  /** The number of next levels that are known to equal {@code level} without decoding them. */
+  default long repeats(int level) {
+    return 0;
+  }
+
   /** Skips {@code count} levels, and returns how many of them equal {@code wanted}. */
   default int count(int count, int wanted) {
     int found = 0;

@@ -17,6 +17,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Examples in Parquet files: one for each row, made from the columns that the caller names.
  * Thread-safe.
+ *
+ * <p>Columns are read page by page. Between two windows, all shards together keep pages of at most
+ * {@code maxBytes}, and read the others again. Opening a table reads a sample of the columns,
+ * unless an interleave is set.
  */
 public final class ParquetFormat<E> implements IndexedFormat<E> {
   private static final Logger log = LoggerFactory.getLogger(ParquetFormat.class);

@@ -66,8 +66,10 @@ public final class ParquetRow {
 
   private final ColumnProjection columns;
 
-  /** By the index of their leaf. */
+  /** By the index of their leaf; null where {@link #numbers} has the leaf's only value. */
   private final LeafValueBuffer[] cells;
+
+  private final long[] numbers;
 
   private final FolderTimeUnitResolver.Check units;
 
@@ -75,7 +77,11 @@ public final class ParquetRow {
   private long expandedBytes;
 
   ParquetRow(
-      ColumnProjection columns, LeafValueBuffer[] cells, FolderTimeUnitResolver.Check units) {
+      ColumnProjection columns,
+      LeafValueBuffer[] cells,
+      long[] numbers,
+      FolderTimeUnitResolver.Check units) {
+    this.numbers = numbers;
     this.columns = columns;
     this.cells = cells;
     this.units = units;
@@ -99,6 +105,10 @@ public final class ParquetRow {
    * #integer}.
    */
   public double number(String column) {
+    LeafColumn plain = columns.plainNumber(column);
+    if (plain != null && cells[plain.index()] == null) {
+      return plain.plainNumber(numbers[plain.index()]);
+    }
     if (columns.isPartition(column)) {
       return partition(column, Wanted.NUMBER, ParquetRow::parseNumber);
     }
@@ -117,6 +127,10 @@ public final class ParquetRow {
    * refused if the files have different units; {@link #instant} reads them all.
    */
   public long integer(String column) {
+    LeafColumn plain = columns.plainNumber(column);
+    if (plain != null && plain.kind() == Kind.INTEGER && cells[plain.index()] == null) {
+      return numbers[plain.index()];
+    }
     if (columns.isPartition(column)) {
       return partition(column, Wanted.INTEGER, ParquetRow::parseInteger);
     }
@@ -209,9 +223,17 @@ public final class ParquetRow {
     }
     LeafColumn leaf = leaf(column, Wanted.NUMBER);
     float[] values = new float[of(leaf).length()];
+    LeafValueBuffer own = of(leaf);
+    boolean isPlain = leaf.isPlainNumber();
     int stored = 0;
     for (int i = 0; i < values.length; i++) {
-      values[i] = of(leaf).isGap(i) ? Float.NaN : (float) numberAt(column, leaf, stored++);
+      if (own.isGap(i)) {
+        values[i] = Float.NaN;
+      } else if (isPlain) {
+        values[i] = (float) leaf.plainNumber(own.bits(stored++));
+      } else {
+        values[i] = (float) numberAt(column, leaf, stored++);
+      }
     }
     return values;
   }
@@ -327,7 +349,13 @@ public final class ParquetRow {
   }
 
   private LeafValueBuffer of(LeafColumn leaf) {
-    return cells[leaf.index()];
+    LeafValueBuffer own = cells[leaf.index()];
+    if (own == null) {
+      own = new LeafValueBuffer();
+      own.firstLevel = leaf.column().getMaxDefinitionLevel();
+      own.add(numbers[leaf.index()]);
+    }
+    return own;
   }
 
   private ColumnProjection.Field field(String column) {
@@ -397,7 +425,7 @@ public final class ParquetRow {
   long size() {
     long bytes = expandedBytes;
     for (LeafValueBuffer own : cells) {
-      bytes += own.bytes();
+      bytes += own == null ? Long.BYTES : own.bytes();
     }
     return bytes;
   }

@@ -2,6 +2,7 @@ package io.quorate.parquet;
 
 import io.quorate.replication.data.DataFolder;
 import java.io.IOException;
+import java.io.InputStream;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -24,6 +25,16 @@ public interface ParquetTable extends DataFolder {
 
   /** The indexes of the rows of {@code file} that were deleted, from 0 on, in ascending order. */
   long[] deletedRows(String file) throws IOException;
+
+  /**
+   * Reads a file as it is stored, with its deleted rows. A table refuses {@link #open} for such a
+   * file, since a folder that wraps the table would hide the deletions.
+   *
+   * @since 0.4.0
+   */
+  default InputStream openStored(String file, long from) throws IOException {
+    return open(file, from);
+  }
 
   /** The columns that are timestamps in the table. Files that have dates there are older. */
   default Set<String> timestampColumns() {

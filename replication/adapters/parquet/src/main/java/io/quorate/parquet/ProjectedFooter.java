@@ -138,7 +138,7 @@ record ProjectedFooter(
   }
 
   private static boolean isPointer(FolderFile file) throws IOException {
-    try (InputStream in = file.folder().open(file.name(), 0)) {
+    try (InputStream in = file.open(0)) {
       byte[] first = in.readNBytes(LFS_POINTER.length());
       return new String(first, StandardCharsets.ISO_8859_1).equals(LFS_POINTER);
     }

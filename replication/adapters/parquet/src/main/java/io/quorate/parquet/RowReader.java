@@ -51,9 +51,13 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
       return Optional.empty();
     }
     LeafValueBuffer[] cells = new LeafValueBuffer[chunks.size()];
+    long[] numbers = new long[cells.length];
     for (int i = 0; i < cells.length; i++) {
       try {
-        cells[i] = chunks.get(i).read(stored - groupStart);
+        ChunkReader chunk = chunks.get(i);
+        if (!chunk.readNumber(stored - groupStart, numbers, i)) {
+          cells[i] = chunk.read(stored - groupStart);
+        }
       } catch (IOException | RuntimeException | LinkageError e) {
         // A codec whose native library cannot be loaded fails with an error.
         String column = String.join(".", footer.columns().leaves().get(i).column().getPath());
@@ -62,7 +66,7 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
       }
     }
     next++;
-    ParquetRow row = new ParquetRow(footer.columns(), cells, units);
+    ParquetRow row = new ParquetRow(footer.columns(), cells, numbers, units);
     try {
       return Optional.of(parser.parse(row));
     } catch (Exception e) {

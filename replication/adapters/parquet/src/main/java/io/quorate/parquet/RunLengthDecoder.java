@@ -1,6 +1,7 @@
 package io.quorate.parquet;
 
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import org.apache.parquet.io.ParquetDecodingException;
 
 /**
@@ -31,7 +32,7 @@ final class RunLengthDecoder implements LevelDecoder {
     if (width < 0 || width > Integer.SIZE) {
       throw new ParquetDecodingException("the bit width must be 0 to 32, was " + width);
     }
-    this.bytes = bytes.slice();
+    this.bytes = bytes.slice().order(ByteOrder.LITTLE_ENDIAN);
     this.width = width;
     this.left = width == 0 ? Long.MAX_VALUE : 0;
   }
@@ -40,6 +41,26 @@ final class RunLengthDecoder implements LevelDecoder {
   public int next() {
     take(1);
     return packed ? unpack() : repeated;
+  }
+
+  @Override
+  public long repeats(int level) {
+    return !packed && repeated == level ? left : 0;
+  }
+
+  /**
+   * Reads at least one value into {@code values}, and returns their number. Fails only if the first
+   * value is damaged, since the others may be padding.
+   */
+  int next(int[] values) {
+    values[0] = next();
+    long stored = packed ? ((long) bytes.limit() * Byte.SIZE - bit) / width : left;
+    int count = 1 + (int) Math.min(values.length - 1, Math.min(left, stored));
+    for (int i = 1; i < count; i++) {
+      values[i] = packed ? unpack() : repeated;
+    }
+    left -= count - 1;
+    return count;
   }
 
   @Override
@@ -109,8 +130,12 @@ final class RunLengthDecoder implements LevelDecoder {
     long position = bit >> 3;
     int offset = (int) (bit & 7);
     long word = 0;
-    for (int shift = 0; shift < offset + width; shift += Byte.SIZE) {
-      word |= byteAt(position++) << shift;
+    if (position + Long.BYTES <= bytes.limit()) {
+      word = bytes.getLong((int) position);
+    } else {
+      for (int shift = 0; shift < offset + width; shift += Byte.SIZE) {
+        word |= byteAt(position++) << shift;
+      }
     }
     bit += width;
     return (int) ((word >> offset) & ((1L << width) - 1));

@@ -18,8 +18,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A second sample compares the features between the blocks, except those with cells above 1 KiB.
  * A feature that differs makes the table count as sorted, unless {@link FeatureDriftCheck} takes it
- * for an id or a date. The log warns of such a column if it could be a category, like a partition
- * column of integers.
+ * for an id or a date.
  */
 record ShuffledTableDetector(DataFolder folder, List<String> files) {
   private static final Logger log = LoggerFactory.getLogger(ParquetFormat.class);
@@ -73,14 +72,6 @@ record ShuffledTableDetector(DataFolder folder, List<String> files) {
           folder,
           check.differing());
       return false;
-    }
-    if (isComplete && !check.doubtful().isEmpty()) {
-      log.warn(
-          "table counts as shuffled, although columns differ between its parts:"
-              + " unless they are dates or ids, set FileBatchOptions.withInterleave(128) folder={}"
-              + " columns={}",
-          folder,
-          check.doubtful());
     }
     return isComplete;
   }

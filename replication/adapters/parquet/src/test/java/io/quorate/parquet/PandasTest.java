@@ -321,7 +321,7 @@ class PandasTest {
     "appended, f0, false, 32",
     "appended, id, false, 128",
     "appended, id, true, 32",
-    "appended, day, true, 32",
+    "appended, day, true, 128",
     "daily, f0, false, 32",
     "daily, day, false, 128",
     "daily, id, true, 32",
