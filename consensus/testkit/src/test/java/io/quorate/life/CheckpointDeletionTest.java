@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointOptions;
@@ -17,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -59,6 +61,19 @@ class CheckpointDeletionTest {
     assertThat(holdersOf(spoiled)).containsExactly("n3");
 
     shop.simulation.network().heal();
+    // The call is refused until the connections have returned.
+    long step = 0;
+    for (int attempt = 0; step == 0 && attempt < 1_000; attempt++) {
+      shop.simulation.run(Duration.ofMillis(10));
+      step =
+          shop.await(
+              store("n3")
+                  .latest()
+                  .thenApply(found -> found.orElseThrow().step())
+                  .exceptionally(refused -> 0L));
+    }
+    assertThat(step).isOne();
+    shop.run(5);
     assertThat(NODES).map(node -> newestStep(store(node))).containsOnly(1L);
     shop.run(65);
     assertThat(holdersOf(spoiled)).isEmpty();
@@ -170,5 +185,68 @@ class CheckpointDeletionTest {
 
     shop.await(trainer.delete(spoiled));
     assertThat(archive.list()).containsExactly(good);
+  }
+
+  @Test
+  void an_archive_that_forbids_deletions_neither_fails_the_call_nor_brings_the_checkpoint_back()
+      throws IOException {
+    MapArchive archive = new MapArchive();
+    archive.forbidsDeletions = true;
+    CheckpointStore store =
+        CheckpointStore.open(shop.cluster("n1"), "a", CheckpointOptions.defaults(), archive);
+    shop.run(10);
+    save(store, 1);
+    CheckpointId spoiled = save(store, 2);
+
+    shop.await(store.delete(spoiled));
+
+    assertThat(archive.list()).contains(spoiled);
+    assertThat(newestStep(store)).isOne();
+  }
+
+  @Test
+  void a_collected_checkpoint_is_deleted_while_a_holder_is_down() {
+    CheckpointId first = save(store("n1"), 0);
+    shop.node("n3").stop();
+    List.of(1, 2, 3).forEach(step -> save(store("n1"), step));
+    shop.await(store("n1").collect());
+    shop.run(1);
+    assertThat(holdersOf(first)).containsExactly("n3");
+
+    shop.await(store("n1").delete(first));
+    shop.restart("n3");
+    shop.run(5);
+
+    assertThat(holdersOf(first)).isEmpty();
+  }
+
+  @Test
+  void a_tombstone_outlasts_thousands_of_others_until_an_absent_holder_has_returned() {
+    save(store("n1"), 1);
+    CheckpointId spoiled = save(store("n1"), 2);
+    shop.node("n3").stop();
+    shop.await(store("n1").delete(spoiled));
+    deleteUnsaved(100, 2_200);
+    int grownBytes = recordBytes();
+
+    shop.restart("n3");
+    assertThat(newestStep(store("n3"))).isOne();
+    assertThat(holdersOf(spoiled)).isEmpty();
+
+    deleteUnsaved(2_200, 2_201);
+    assertThat(recordBytes()).isLessThan(grownBytes / 2);
+  }
+
+  private void deleteUnsaved(int from, int to) {
+    IntStream.range(from, to)
+        .mapToObj(sequence -> store("n1").delete(new CheckpointId(sequence, NodeId.of("n1"))))
+        .toList()
+        .forEach(shop::await);
+    shop.run(15);
+  }
+
+  private int recordBytes() {
+    String name = new StoreName("c").service("checkpoint-deleted");
+    return shop.await(shop.cluster("n1").agreed(name).read()).orElseThrow().value().length;
   }
 }

@@ -16,6 +16,11 @@ final class MapArchive implements CheckpointArchive {
   private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
   private final Map<CheckpointId, byte[]> shards = new TreeMap<>();
 
+  boolean forbidsDeletions;
+
+  /** Runs before each shard is written. */
+  Runnable beforeWrite = () -> {};
+
   @Override
   public List<CheckpointId> list() {
     return List.copyOf(manifests.keySet());
@@ -24,6 +29,7 @@ final class MapArchive implements CheckpointArchive {
   @Override
   public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
+    beforeWrite.run();
     source.writeTo(out);
     shards.put(id, out.toByteArray());
   }
@@ -44,7 +50,10 @@ final class MapArchive implements CheckpointArchive {
   }
 
   @Override
-  public void delete(CheckpointId id) {
+  public void delete(CheckpointId id) throws IOException {
+    if (forbidsDeletions) {
+      throw new IOException("403 Access Denied");
+    }
     manifests.remove(id);
     shards.remove(id);
   }

@@ -244,7 +244,7 @@ class SpareHolderTest {
     trainers.forEach(node -> shop.node(node).stop());
     shop.simulation.runUntil(
         () -> trainers.stream().noneMatch(node -> shop.node(node).isRunning()),
-        Duration.ofMinutes(1));
+        Duration.ofMinutes(5));
     trainers.forEach(node -> shop.node(node).wipe());
   }
 
@@ -256,6 +256,76 @@ class SpareHolderTest {
     shop.run(10);
 
     assertThat(shop.await(store("n1").latest()).orElseThrow().step()).isEqualTo(2);
+  }
+
+  @Test
+  void only_the_last_of_the_trainers_that_exit_in_turn_copies_the_model() {
+    job.train(TRAINERS, 1);
+    closeTrainers(List.of("n4"));
+    assertThat(VOTERS).allMatch(node -> filesOn(node).findAny().isEmpty());
+
+    closeTrainers(List.of("n5"));
+    assertThat(VOTERS.stream().flatMap(this::filesOn)).anyMatch(path -> path.endsWith("manifest"));
+  }
+
+  @Test
+  void the_closing_waits_for_a_slow_copy_while_it_makes_progress() {
+    job.parameters = 200_000;
+    job.train(TRAINERS, 1);
+    VOTERS.forEach(node -> shop.simulation.network().bandwidth(NodeId.of(node), 100_000));
+    long beganNanos = shop.simulation.nowNanos();
+    closeTrainers(TRAINERS);
+
+    assertThat(shop.simulation.nowNanos() - beganNanos).isGreaterThan(60_000_000_000L);
+    assertThat(VOTERS.stream().flatMap(this::filesOn)).anyMatch(path -> path.endsWith("manifest"));
+  }
+
+  @Test
+  void another_voter_takes_the_model_if_the_spare_is_cut_off() {
+    trainAndRest(1);
+    String spare = spares().get(0);
+    shop.simulation.network().isolate(NodeId.of(spare));
+    job.train(TRAINERS, 2);
+    String manifest =
+        filesOn("n4")
+            .filter(path -> path.endsWith("manifest"))
+            .max(String::compareTo)
+            .orElseThrow();
+    closeTrainers(TRAINERS);
+
+    assertThat(VOTERS.stream().flatMap(this::filesOn)).contains(manifest);
+  }
+
+  @Test
+  void the_trainers_need_no_voter_for_the_newest_checkpoint_unless_one_of_them_is_down() {
+    CheckpointStore store = store("n4");
+    job.train(TRAINERS, 1);
+    shop.run(5);
+    VOTERS.forEach(node -> shop.node(node).kill());
+    long beganNanos = shop.simulation.nowNanos();
+
+    assertThat(shop.await(store.latest())).isPresent();
+    assertThat(shop.simulation.nowNanos() - beganNanos).isLessThan(1_000_000_000L);
+
+    shop.node("n5").kill();
+    assertThatThrownBy(() -> shop.await(store.latest())).hasMessageContaining("is deleted");
+  }
+
+  @Test
+  void a_trainer_without_voters_learns_a_missed_deletion_from_the_other_trainer() {
+    TRAINERS.forEach(this::store);
+    job.train(TRAINERS, 1);
+    CheckpointId good = shop.await(store("n4").latest()).orElseThrow().id();
+    job.train(TRAINERS, 2);
+    CheckpointId bad = shop.await(store("n4").latest()).orElseThrow().id();
+    shop.simulation.network().isolate(NodeId.of("n5"));
+    shop.run(15);
+    shop.await(store("n4").delete(bad));
+    VOTERS.forEach(node -> shop.node(node).kill());
+    shop.simulation.network().heal();
+    shop.run(15);
+
+    assertThat(shop.await(store("n5").latest()).orElseThrow().id()).isEqualTo(good);
   }
 
   @Test

@@ -30,6 +30,9 @@ public final class OwnedComponents {
   /** The time for the application's hooks, jobs and deliveries together, in a cluster. */
   public static final long WORK_NANOS = 30_000_000_000L;
 
+  /** The time for a handoff of checkpoints, which ends by itself once it makes no progress. */
+  public static final long HANDOFF_NANOS = 3_600_000_000_000L;
+
   /**
    * The time that is kept for jobs and deliveries, which go on while the stages before them end.
    */
@@ -53,8 +56,10 @@ public final class OwnedComponents {
    *
    * @param component the class that registered it, for messages
    * @param work true for the application's work, which has {@link #WORK_NANOS}
+   * @param handoff true for work that has {@link #HANDOFF_NANOS} instead
    */
-  public record Ending(String component, CompletableFuture<?> ended, boolean work) {}
+  public record Ending(
+      String component, CompletableFuture<?> ended, boolean work, boolean handoff) {}
 
   /** Creates the empty components of one environment. */
   public OwnedComponents() {
@@ -167,7 +172,7 @@ public final class OwnedComponents {
 
   private Ending begin(Hook hook) {
     boolean work = stageOf(hook).compareTo(ClosingStage.HANDOFFS) <= 0;
-    return new Ending(hook.component(), hook.run(), work);
+    return new Ending(hook.component(), hook.run(), work, stageOf(hook) == ClosingStage.HANDOFFS);
   }
 
   private synchronized ClosingStage stageOf(Hook hook) {
@@ -210,7 +215,10 @@ public final class OwnedComponents {
     }
   }
 
-  /** Closes the components up to the stage {@code last}. Blocks for up to {@code nanos}. */
+  /**
+   * Closes the components up to the stage {@code last}. Blocks for up to {@code nanos}, not
+   * counting handoffs; never if that is 0.
+   */
   public void endUpTo(ClosingStage last, long nanos, Environment environment) {
     long endNanos = environment.clock().monotonicNanos() + nanos;
     for (Optional<Hook> hook = take(last); hook.isPresent(); hook = take(last)) {
@@ -219,11 +227,14 @@ public final class OwnedComponents {
       long leftNanos = endNanos - beganNanos;
       // A component that hangs leaves time for the others.
       long shareNanos = next(last).isPresent() ? leftNanos / 2 : leftNanos;
+      long limitNanos = ending.work() ? Math.min(leftNanos, workTimeoutNanos()) : shareNanos;
       boolean ended =
           UninterruptibleWait.await(
-              ending.work() ? Math.min(leftNanos, workTimeoutNanos()) : shareNanos,
+              ending.handoff() && nanos > 0 ? HANDOFF_NANOS : limitNanos,
               left -> hasEnded(ending, left, environment.self()));
-      waited(ending, environment.clock().monotonicNanos() - beganNanos);
+      long waitedNanos = environment.clock().monotonicNanos() - beganNanos;
+      waited(ending, waitedNanos);
+      endNanos += ending.handoff() ? waitedNanos : 0;
       if (!ended) {
         log.warn(
             "component not closed in time, closing the environment node={} component={}",

@@ -380,7 +380,8 @@ public final class RealEnvironment implements Environment {
     if (!closing.compareAndSet(false, true)) {
       // A shutdown hook that returned now would end the process in the middle of the first close.
       if (!inEventLoop() && Thread.currentThread() != closingThread) {
-        long workNanos = OwnedComponents.haveStages(this) ? OwnedComponents.WORK_NANOS : 0;
+        long stagedNanos = OwnedComponents.WORK_NANOS + OwnedComponents.HANDOFF_NANOS;
+        long workNanos = OwnedComponents.haveStages(this) ? stagedNanos : 0;
         BlockingWaitGuard.await(disconnected, workNanos + 2 * closingTime.totalNanos());
       }
       return;

@@ -2,7 +2,6 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.Metrics;
 import io.quorate.core.RefusedException;
 import io.quorate.core.argument.Text;
@@ -46,6 +45,11 @@ final class ArchiveScheduler {
 
   private static final long TIMEOUT_NANOS = 5_000_000_000L;
   private static final long HOUR_NANOS = 3_600_000_000_000L;
+  private static final long DRAIN_POLL_NANOS = 100_000_000L;
+
+  /** An archive may buffer a part of several megabytes, and read nothing while it sends that. */
+  private static final long DRAIN_STALL_NANOS = 30_000_000_000L;
+
   private static final String STEP = "checkpoint_archived_step";
 
   /** The time in hundredths of a second has the 12 digits of an id until the year 2286. */
@@ -417,31 +421,52 @@ final class ArchiveScheduler {
     isDeleted = deleted;
   }
 
-  /** Completes with the archive's manifest of {@code id}; empty if it has none. */
-  CompletableFuture<Optional<CheckpointInfo>> describe(CheckpointId id) {
-    return watch("search for " + id, uploading, () -> manifestOf(id));
+  /** Completes with the ids in the archive. */
+  CompletableFuture<List<CheckpointId>> list() {
+    return watch("list", uploading, archived::newestFirst);
   }
 
-  private Optional<CheckpointInfo> manifestOf(CheckpointId id) throws IOException {
-    return archived.newestFirst().contains(id) ? Optional.of(archived.info(id)) : Optional.empty();
-  }
-
-  /** Removes {@code id} from the archive if its deletion is recorded. */
+  /**
+   * Removes {@code id} from the archive if its deletion is recorded. A failure is only logged: the
+   * archive may forbid deletions, and the tombstone prevents every download.
+   */
   CompletableFuture<Void> delete(CheckpointId id) {
     return watch(
         "deletion of " + id,
         uploading,
         () -> {
           try {
-            if (manifestOf(id).filter(isDeleted).isPresent()) {
+            if (archived.newestFirst().contains(id) && isDeleted.test(archived.info(id))) {
               archive.delete(id);
             }
-            return null;
           } catch (IOException e) {
-            throw new IndeterminateException(
-                "checkpoint " + id + " is deleted, but may still be in the archive: " + e, e);
+            log.warn("deleted checkpoint stays in the archive id={} reason={}", id, e.toString());
           }
+          return null;
         });
+  }
+
+  /**
+   * Completes once no upload is left, an upload has failed, or the uploads have stalled. A closing
+   * node waits for this, since its disk may end with its process.
+   */
+  CompletableFuture<Void> drain() {
+    CompletableFuture<Void> over = new CompletableFuture<>();
+    drain(new TransferStallDetector(scope, DRAIN_STALL_NANOS), archived.transfers().bytes(), over);
+    return over;
+  }
+
+  private void drain(
+      TransferStallDetector detector, long firstBytes, CompletableFuture<Void> over) {
+    if (waiting.isEmpty()
+        || failures > 0
+        || closed
+        || scope.isClosed()
+        || detector.hasStalled(archived.transfers().bytes() - firstBytes)) {
+      over.complete(null);
+    } else {
+      scope.finishAfter(DRAIN_POLL_NANOS, () -> drain(detector, firstBytes, over));
+    }
   }
 
   /** Downloads the newest checkpoint, of one job or of all, if it is newer than {@code local}. */

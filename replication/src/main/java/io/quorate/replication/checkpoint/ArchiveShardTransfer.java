@@ -5,6 +5,7 @@ import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Transfers shards to and from an archive, and stops soon after the store has closed. As
@@ -16,6 +17,7 @@ final class ArchiveShardTransfer {
 
   private final CheckpointArchive archive;
   private final Clock clock;
+  private final AtomicLong movedBytes = new AtomicLong();
   private volatile OptionalLong closedNanos = OptionalLong.empty();
 
   ArchiveShardTransfer(CheckpointArchive archive, Clock clock) {
@@ -31,6 +33,11 @@ final class ArchiveShardTransfer {
   void download(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
     requireRunning();
     archive.readShard(id, shard, guarded(out));
+  }
+
+  /** The bytes of all transfers so far. */
+  long bytes() {
+    return movedBytes.get();
   }
 
   void close() {
@@ -51,6 +58,7 @@ final class ArchiveShardTransfer {
       public void write(byte[] bytes, int offset, int length) throws IOException {
         requireRunning();
         target.write(bytes, offset, length);
+        movedBytes.addAndGet(length);
       }
     };
   }

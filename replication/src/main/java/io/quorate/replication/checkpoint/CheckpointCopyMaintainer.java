@@ -78,7 +78,6 @@ final class CheckpointCopyMaintainer {
     this.placement = placement;
     this.spareCopies = new SpareCopyPolicy(placement, files, peers, zonePolicy);
     this.keepLast = keepLast;
-    peers.onKeep(this::keep);
     scope.every(ROUND_NANOS, this::restoreUnlessBusy);
   }
 
@@ -286,29 +285,6 @@ final class CheckpointCopyMaintainer {
                   return DONE;
                 },
                 scope);
-  }
-
-  /** Fetches the checkpoint of a closing trainer. Fails unless this node has ample room. */
-  private CompletableFuture<Void> keep(NodeId trainer, CheckpointMessage.Keep keep) {
-    return peers
-        .onDisk(() -> files.isCommitted(keep.id()))
-        .thenCompose(isHere -> isHere ? DONE : fetchFrom(trainer, keep));
-  }
-
-  private CompletableFuture<Void> fetchFrom(NodeId trainer, CheckpointMessage.Keep keep) {
-    return peers
-        .describe(trainer, keep.id())
-        .thenCompose(info -> spareCopies.admit(info.bytes(), 2, keep.maxHolders()))
-        .thenComposeAsync(
-            admitted -> {
-              if (!admitted) {
-                throw new RefusedException(
-                    self + " has too little room, or the store has enough holders");
-              }
-              return peers.fetch(trainer, keep.id());
-            },
-            scope)
-        .thenCompose(fetched -> collect());
   }
 
   /** Removes a copied pin if the source nodes have unpinned the checkpoint during the fetch. */

@@ -1,9 +1,13 @@
 package io.quorate.replication.checkpoint;
 
+import io.quorate.core.Clock;
 import io.quorate.core.RefusedException;
 import io.quorate.core.storage.StorageException;
+import java.util.List;
 import java.util.Optional;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -13,6 +17,7 @@ import org.slf4j.LoggerFactory;
  */
 record CheckpointDeleter(
     ReplicatedCheckpointStore store,
+    Clock clock,
     CheckpointFiles files,
     Copies copies,
     Optional<ArchiveScheduler> archiver) {
@@ -36,37 +41,39 @@ record CheckpointDeleter(
   private CompletableFuture<Void> deleteEverywhere(CheckpointId id, DeletionRecord record) {
     return store
         .changeFiles(() -> describeUnused(id))
-        .thenCompose(own -> find(id, own, record))
-        .thenCompose(
-            found ->
-                found
-                    .map(info -> record.add(info).thenCompose(added -> copies.deleteOnPeers(info)))
-                    .orElseGet(CompletableFuture::allOf))
+        .thenCompose(own -> copies.describeUnpinned(id, own))
+        .thenCompose(found -> recordDeletion(id, found, record))
         .thenCompose(
             recorded -> store.changeFiles(() -> files.busy().holds(id) ? null : deleteOwn(id)))
         .thenCompose(
-            deleted -> archiver.map(its -> its.delete(id)).orElseGet(CompletableFuture::allOf));
+            deleted -> archiver.map(its -> its.delete(id)).orElseGet(CompletableFuture::allOf))
+        // A full record refuses the deletion, and needs the pruning most.
+        .whenCompleteAsync((done, failure) -> record.prune(this::findGone), copies.scope()::finish);
   }
 
-  /** Completes with the manifest; empty if the checkpoint is gone, or its deletion is recorded. */
-  private CompletableFuture<Optional<CheckpointInfo>> find(
-      CheckpointId id, Optional<CheckpointInfo> own, DeletionRecord record) {
+  /** Without a manifest, the checkpoint may still be on an absent node or in an archive. */
+  private CompletableFuture<Void> recordDeletion(
+      CheckpointId id, Optional<CheckpointInfo> found, DeletionRecord record) {
+    if (found.isPresent()) {
+      return record
+          .add(DeletionRecord.Tombstone.of(found.get()))
+          .thenCompose(added -> copies.deleteOnPeers(found.get()));
+    }
+    return record.names(id)
+        ? CompletableFuture.allOf()
+        : record.add(new DeletionRecord.Tombstone(id, clock.wallMillis(), false));
+  }
+
+  /** Completes with a test for the ids that all holders and the archive are known to lack. */
+  private CompletableFuture<Predicate<CheckpointId>> findGone() {
+    CompletableFuture<List<CheckpointId>> archived =
+        archiver
+            .map(ArchiveScheduler::list)
+            .orElseGet(() -> CompletableFuture.completedFuture(List.of()));
     return copies
-        .describeUnpinned(id, own)
-        .thenCompose(
-            found ->
-                found.isPresent() || archiver.isEmpty()
-                    ? CompletableFuture.completedFuture(found)
-                    : archiver.get().describe(id))
-        .exceptionallyCompose(
-            failure ->
-                record
-                    .refresh()
-                    .thenCompose(
-                        read ->
-                            own.isEmpty() && record.names(id)
-                                ? CompletableFuture.completedFuture(own)
-                                : CompletableFuture.failedFuture(failure)));
+        .findGone()
+        .thenCombine(
+            archived.thenApply(TreeSet::new), (isGone, ids) -> isGone.and(id -> !ids.contains(id)));
   }
 
   /** This node's manifest of {@code id}; empty if it has none that can be read. Blocks. */

@@ -39,6 +39,8 @@ final class CheckpointHolderRoles {
   /** True once the catalog has confirmed this node, which its local copy may not show yet. */
   private volatile boolean confirmed;
 
+  private volatile boolean isClosing;
+
   /** Call this on the thread that opens the store. */
   CheckpointHolderRoles(
       Environment environment,
@@ -67,6 +69,15 @@ final class CheckpointHolderRoles {
   /** Returns whether no application has ever opened the store on this node's disk. */
   boolean isSpare() {
     return isSpare;
+  }
+
+  /** Notes that this node hands off its checkpoints, and so takes none from other trainers. */
+  void beginClosing() {
+    isClosing = true;
+  }
+
+  boolean isClosing() {
+    return isClosing;
   }
 
   boolean isStandby(NodeId node) {

@@ -1,7 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
-import java.util.Locale;
+import java.util.regex.Pattern;
 
 /**
  * Names one checkpoint, on whichever node its copies are. The larger is the newer.
@@ -12,6 +12,7 @@ import java.util.Locale;
  */
 public record CheckpointId(long sequence, NodeId origin) implements Comparable<CheckpointId> {
   private static final int DIGITS = 12;
+  private static final Pattern FORM = Pattern.compile("[0-9]{" + DIGITS + ",18}-.+");
 
   public CheckpointId {
     if (sequence < 1) {
@@ -28,7 +29,8 @@ public record CheckpointId(long sequence, NodeId origin) implements Comparable<C
   /** The name of its directory; sorts like the id. */
   @Override
   public String toString() {
-    return String.format(Locale.ROOT, "%0" + DIGITS + "d-%s", sequence, origin);
+    String digits = Long.toString(sequence);
+    return "0".repeat(Math.max(0, DIGITS - digits.length())) + digits + "-" + origin;
   }
 
   /**
@@ -37,7 +39,7 @@ public record CheckpointId(long sequence, NodeId origin) implements Comparable<C
    * @throws IllegalArgumentException if {@code text} has another form
    */
   public static CheckpointId parse(String text) {
-    if (!text.matches("[0-9]{" + DIGITS + ",18}-.+")) {
+    if (!FORM.matcher(text).matches()) {
       throw new IllegalArgumentException("not a checkpoint id: " + text);
     }
     int dash = text.indexOf('-');

@@ -4,6 +4,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * The messages between checkpoint stores.
@@ -11,18 +13,24 @@ import io.quorate.core.codec.Codec;
  * <pre>
  * 1 byte    version, 1
  * 1 byte    kind: 1 List, 2 Begin, 3 Chunk, 4 Commit, 5 Describe, 6 Fetch, 7 Pin, 8 Unpin,
- *           9 Collect, 10 Delete, 11 IsSpare; from protocol level 4: 13 Keep
- * varint, text   sequence and origin (not in List, Collect and IsSpare)
+ *           9 Collect, 10 Delete, 11 IsSpare;
+ *           from protocol level 4: 13 Keep, 14 Deletions, 15 Batch
+ * varint, text   sequence and origin (not in List, Collect, IsSpare, Deletions and Batch)
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
  * Commit, Delete:   the manifest to the end
  * Pin, Unpin:    text holder
  * Keep:     varint most holders
+ * Deletions:     varint known version
+ * Batch:    varint count, then each Chunk or Fetch with its varint length
  * </pre>
  *
  * <p>Release 0.3.0 asks about a deletion with kind 12, and keeps its copies if that is refused.
  */
 sealed interface CheckpointMessage {
+  /** The protocol level of the kinds from 13 on. */
+  int NEW_LEVEL = 4;
+
   /** List the checkpoints. Answered by a count and the ids, then each pinned id with its holder. */
   record ListAll() implements CheckpointMessage {}
 
@@ -60,16 +68,27 @@ sealed interface CheckpointMessage {
 
   /**
    * Fetch this checkpoint from the sender, and become a holder unless the store has {@code
-   * maxHolders}. Answered by nothing once durable.
+   * maxHolders}. Answered within a second by one byte, whether the copy is durable, and a varint
+   * with the bytes that have arrived. The sender repeats the request until then.
    */
-  record Keep(CheckpointId id, int maxHolders) implements CheckpointMessage {
-    static final int LEVEL = 4;
+  record Keep(CheckpointId id, int maxHolders) implements CheckpointMessage {}
+
+  /** Answered by the varint version and the bytes of a newer {@link DeletionRecord}, if any. */
+  record Deletions(long knownVersion) implements CheckpointMessage {}
+
+  /** The chunks or fetches of several small shards. Answered by their joined answers. */
+  record Batch(List<CheckpointMessage> parts) implements CheckpointMessage {
+    static final int MAX_PARTS = 128;
+
+    /** The most bytes that the ids, names and offsets of all parts take. */
+    static final int MAX_OVERHEAD_BYTES = 32 << 10;
   }
 
   /** The table above. */
   Codec<CheckpointMessage> CODEC =
       new Codec<>() {
         private static final int VERSION = 1;
+        private static final int MAX_FETCH_BYTES = 8 << 20;
 
         @Override
         public void write(ByteWriter out, CheckpointMessage message) {
@@ -105,6 +124,11 @@ sealed interface CheckpointMessage {
           } else if (message instanceof Keep keep) {
             id(out.int8(13), keep.id);
             out.varint(keep.maxHolders);
+          } else if (message instanceof Deletions deletions) {
+            out.int8(14).varint(deletions.knownVersion);
+          } else if (message instanceof Batch batch) {
+            out.int8(15).varint(batch.parts.size());
+            batch.parts.forEach(part -> out.block(encode(part)));
           } else {
             throw new AssertionError("unhandled message " + message);
           }
@@ -118,6 +142,10 @@ sealed interface CheckpointMessage {
             return kind == 1 ? new ListAll() : new Collect();
           } else if (kind == 11) {
             return new IsSpare();
+          } else if (kind == 14) {
+            return new Deletions(in.varint());
+          } else if (kind == 15) {
+            return readBatch(in);
           }
           CheckpointId id = readId(in);
           return switch (kind) {
@@ -125,13 +153,31 @@ sealed interface CheckpointMessage {
             case 3 -> new Chunk(id, in.text(), in.varint(), in.bytes(in.remaining()));
             case 4 -> new Commit(ManifestCodec.INSTANCE.read(in));
             case 5 -> new Describe(id);
-            case 6 -> new Fetch(id, in.text(), in.varint(), in.varint(8 << 20, "bytes"));
+            case 6 -> new Fetch(id, in.text(), in.varint(), in.varint(MAX_FETCH_BYTES, "bytes"));
             case 7 -> new Pin(id, in.text());
             case 8 -> new Unpin(id, in.text());
             case 10 -> new Delete(ManifestCodec.INSTANCE.read(in));
             case 13 -> new Keep(id, in.varint(Integer.MAX_VALUE, "holders"));
             default -> throw in.malformed("kind " + kind);
           };
+        }
+
+        private Batch readBatch(ByteReader in) {
+          List<CheckpointMessage> parts = new ArrayList<>();
+          long fetchedBytes = 0;
+          for (int left = in.varint(Batch.MAX_PARTS, "parts"); left > 0; left--) {
+            byte[] part = in.block();
+            if (part.length < 2 || (part[1] != 3 && part[1] != 6)) {
+              throw in.malformed("a part that is neither a chunk nor a fetch");
+            }
+            CheckpointMessage message = decode(part);
+            fetchedBytes += message instanceof Fetch fetch ? fetch.maxBytes : 0;
+            parts.add(message);
+          }
+          if (fetchedBytes > MAX_FETCH_BYTES) {
+            throw in.malformed("fetches of " + fetchedBytes + " bytes");
+          }
+          return new Batch(parts);
         }
       };
 

@@ -22,19 +22,18 @@ import io.quorate.replication.calls.StoreCallRunner;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.CheckpointLostException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
 
 /**
  * Copies checkpoints to peers and back. A copy is verified by the node that receives it before it
@@ -72,12 +71,13 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   /** The time of the last piece of each checkpoint that a peer has pushed lately. */
   private final Map<CheckpointId, Long> receivedNanos = new TreeMap<>();
 
-  /** Set once the classes that use this one exist. */
-  private volatile Predicate<CheckpointInfo> isDeleted = info -> false;
-  private volatile Supplier<CompletableFuture<Void>> readDeletions = CompletableFuture::allOf;
+  /** The bytes that each of {@link #fetching} has received. */
+  private final Map<CheckpointId, Long> fetchedBytes = new TreeMap<>();
 
-  private volatile BiFunction<NodeId, CheckpointMessage.Keep, CompletableFuture<Void>> keeper =
-      (from, keep) -> CompletableFuture.failedFuture(new RefusedException("the store is opening"));
+  /** Set once the classes that use this one exist. Empty outside a cluster. */
+  private volatile Optional<DeletionRecord> deletions = Optional.empty();
+
+  private volatile Optional<HandoffReceiver> receiver = Optional.empty();
 
   private volatile boolean closed;
 
@@ -114,24 +114,31 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     return roles;
   }
 
-  /** Refuses to fetch the checkpoints that {@code deleted} selects. */
-  void exclude(Predicate<CheckpointInfo> deleted, Supplier<CompletableFuture<Void>> read) {
-    isDeleted = deleted;
-    readDeletions = read;
+  /** Lets these two answer their messages. No deleted checkpoint is fetched from now on. */
+  void connect(Optional<DeletionRecord> record, HandoffReceiver handoffs) {
+    deletions = record;
+    receiver = Optional.of(handoffs);
   }
 
-  /** Passes each {@link CheckpointMessage.Keep} to {@code handler}, on the loop. */
-  void onKeep(BiFunction<NodeId, CheckpointMessage.Keep, CompletableFuture<Void>> handler) {
-    keeper = handler;
+  private boolean isDeleted(CheckpointInfo info) {
+    return deletions.filter(record -> record.covers(info)).isPresent();
   }
 
-  /** Completes once {@code peer} has fetched the checkpoint. Fails for a node of 0.3.0. */
-  CompletableFuture<Void> offer(NodeId peer, CheckpointMessage.Keep keep) {
-    Duration timeout = Duration.ofNanos(LastCheckpointHandoff.HANDOFF_NANOS);
+  /** The bytes that the running fetch of {@code id} has received; 0 if there is none. */
+  long fetchedBytes(CheckpointId id) {
+    return fetchedBytes.getOrDefault(id, 0L);
+  }
+
+  /** Sends a message that a node of 0.3.0 does not know, and fails for such a node. */
+  CompletableFuture<ByteReader> askNewKind(NodeId peer, CheckpointMessage message) {
+    return askNewKind(peer, message, options.copyTimeout());
+  }
+
+  CompletableFuture<ByteReader> askNewKind(
+      NodeId peer, CheckpointMessage message, Duration timeout) {
     return channel
-        .requireLevel(peer, CheckpointMessage.Keep.LEVEL, timeout)
-        .thenCompose(understood -> ask(peer, keep, timeout))
-        .thenRun(() -> {});
+        .requireLevel(peer, CheckpointMessage.NEW_LEVEL, timeout)
+        .thenCompose(understood -> ask(peer, message, timeout));
   }
 
   /** Copies {@code info}, which is on this node, to {@code peer}. */
@@ -180,6 +187,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         roles.becomeHolder(scope).thenCompose(held -> fetchNow(peer, id)),
         (info, failure) -> {
           fetching.remove(id);
+          fetchedBytes.remove(id);
           files.busy().release(id);
           FutureCombinators.settle(result, info, failure);
         });
@@ -245,7 +253,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   }
 
   private CheckpointInfo requireUndeleted(CheckpointInfo info) {
-    if (isDeleted.test(info)) {
+    if (isDeleted(info)) {
       throw new CheckpointLostException("checkpoint " + info.id() + " was deleted");
     }
     return info;
@@ -290,7 +298,11 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       request.respond(new ByteWriter().bool(roles.isSpare()).toByteArray());
       return;
     } else if (message instanceof CheckpointMessage.Keep keep) {
-      answer(request, keeper.apply(request.from(), keep).thenApply(kept -> new byte[0]));
+      NodeId from = request.from();
+      answer(request, receiver.map(its -> its.answer(from, keep)).orElseGet(this::opening));
+      return;
+    } else if (message instanceof CheckpointMessage.Deletions asked) {
+      answer(request, deletions.map(its -> its.answer(asked)).orElseGet(this::opening));
       return;
     }
     CompletableFuture<?> turn = CompletableFuture.completedFuture(null);
@@ -302,14 +314,26 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         turn = fetching.get(begin.id()).handle((fetched, failure) -> null);
       }
       turn = turn.thenCompose(free -> roles.becomeHolder(scope));
-    } else if (message instanceof CheckpointMessage.Chunk chunk) {
-      receivedNanos.put(chunk.id(), scope.nowNanos());
+    } else if (message instanceof CheckpointMessage.Batch batch) {
+      batch.parts().forEach(this::noteChunk);
     } else if (message instanceof CheckpointMessage.Delete delete
-        && files.busy().holds(delete.info().id())) {
-      turn = turn.thenCompose(free -> readDeletions.get());
+        && files.busy().holds(delete.info().id())
+        && deletions.isPresent()) {
+      turn = deletions.get().read();
     }
+    noteChunk(message);
     Set<CheckpointId> inUse = files.busy().all();
     answer(request, turn.thenCompose(free -> onDisk(() -> serve(message, inUse))));
+  }
+
+  private void noteChunk(CheckpointMessage message) {
+    if (message instanceof CheckpointMessage.Chunk chunk) {
+      receivedNanos.put(chunk.id(), scope.nowNanos());
+    }
+  }
+
+  private CompletableFuture<byte[]> opening() {
+    return CompletableFuture.failedFuture(new RefusedException("the store is opening"));
   }
 
   private static void answer(Request request, CompletableFuture<byte[]> result) {
@@ -332,6 +356,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     } else if (message instanceof CheckpointMessage.Chunk chunk) {
       refuseIfCommitted(chunk.id());
       files.writeChunk(chunk.id(), chunk.shard(), chunk.offset(), chunk.bytes());
+    } else if (message instanceof CheckpointMessage.Batch batch) {
+      batch.parts().forEach(part -> out.bytes(serve(part, inUse)));
     } else if (message instanceof CheckpointMessage.Commit commit) {
       commitCopy(commit.info());
     } else if (message instanceof CheckpointMessage.Describe describe) {
@@ -350,7 +376,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     } else if (message instanceof CheckpointMessage.Delete delete) {
       CheckpointId id = delete.info().id();
       // A copy with a tombstone is removed once its backup or reader has ended.
-      boolean isPostponed = inUse.contains(id) && isDeleted.test(delete.info());
+      boolean isPostponed = inUse.contains(id) && isDeleted(delete.info());
       if (!isPostponed && files.isCommitted(id) && files.info(id).equals(delete.info())) {
         files.delete(id);
       }
@@ -401,7 +427,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final class ShardMover implements RangeCopy.Mover {
     private final NodeId peer;
     private final CheckpointId id;
-    private final List<ShardInfo> shards;
+    private final JoinedShardLayout layout;
     private final boolean outward;
     private final RequestTimeouts timeouts =
         new RequestTimeouts(environment.clock(), options.copyTimeout());
@@ -409,13 +435,18 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     ShardMover(NodeId peer, CheckpointInfo info, boolean outward) {
       this.peer = peer;
       this.id = info.id();
-      this.shards = info.shards().stream().filter(shard -> shard.bytes() > 0).toList();
+      this.layout = new JoinedShardLayout(info);
       this.outward = outward;
     }
 
     CompletableFuture<Void> run() {
+      // Release 0.3.0 needs a request for each shard.
+      boolean batches =
+          channel.level(peer) >= CheckpointMessage.NEW_LEVEL
+              && channel.maxPayloadBytes() - chunkBytes
+                  >= CheckpointMessage.Batch.MAX_OVERHEAD_BYTES;
       return RangeCopy.ofFiles(environment, scope, peer, () -> channel.isCrowded(peer))
-          .run(shards.stream().map(shard -> new RangeCopy.Range(0, shard.bytes())).toList(), this);
+          .run(layout.ranges(batches ? CheckpointMessage.Batch.MAX_PARTS : 1), this);
     }
 
     @Override
@@ -426,17 +457,34 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     @Override
     public CompletableFuture<byte[]> read(RangeCopy.Piece piece) {
       return outward
-          ? onDisk(() -> files.read(id, shardOf(piece), piece.offset(), piece.bytes()))
+          ? onDisk(() -> readSlices(piece))
           : CompletableFuture.completedFuture(new byte[0]);
+    }
+
+    private byte[] readSlices(RangeCopy.Piece piece) {
+      ByteWriter joined = new ByteWriter();
+      for (JoinedShardLayout.Slice slice : layout.slicesOf(piece)) {
+        byte[] bytes = files.read(id, slice.shard(), slice.offset(), slice.bytes());
+        if (slice.bytes() == piece.bytes()) {
+          return bytes;
+        }
+        joined.bytes(bytes);
+      }
+      return joined.finish();
     }
 
     @Override
     public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] read) {
-      CheckpointMessage message =
-          outward
-              ? new CheckpointMessage.Chunk(id, shardOf(piece), piece.offset(), read)
-              : new CheckpointMessage.Fetch(id, shardOf(piece), piece.offset(), piece.bytes());
-      byte[] payload = CheckpointMessage.CODEC.encode(message);
+      List<CheckpointMessage> parts = new ArrayList<>();
+      for (JoinedShardLayout.Slice slice : layout.slicesOf(piece)) {
+        parts.add(
+            outward
+                ? new CheckpointMessage.Chunk(id, slice.shard(), slice.offset(), slice.of(read))
+                : new CheckpointMessage.Fetch(id, slice.shard(), slice.offset(), slice.bytes()));
+      }
+      byte[] payload =
+          CheckpointMessage.CODEC.encode(
+              parts.size() == 1 ? parts.get(0) : new CheckpointMessage.Batch(parts));
       return timeouts.ask(peer, timeout -> channel.requestAdmitted(peer, payload, timeout));
     }
 
@@ -445,9 +493,12 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       if (outward) {
         return CompletableFuture.completedFuture(null);
       }
+      fetchedBytes.merge(id, (long) received.length, Long::sum);
       return onDisk(
           () -> {
-            files.writeChunk(id, shardOf(piece), piece.offset(), received);
+            for (JoinedShardLayout.Slice slice : layout.slicesOf(piece)) {
+              files.writeChunk(id, slice.shard(), slice.offset(), slice.of(received));
+            }
             return null;
           });
     }
@@ -457,14 +508,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     public boolean resumes(RangeCopy.Gap gap) {
       return !closed && gap.isTransient(StoreCallRunner.nanosOf(options.copyTimeout()));
     }
-
-    private String shardOf(RangeCopy.Piece piece) {
-      return shards.get(piece.range()).name();
-    }
   }
 
-  private CompletableFuture<ByteReader> ask(
-      NodeId peer, CheckpointMessage message, Duration timeout) {
+  CompletableFuture<ByteReader> ask(NodeId peer, CheckpointMessage message, Duration timeout) {
     return channel
         .request(peer, CheckpointMessage.CODEC.encode(message), timeout)
         .thenApply(ByteReader::new);

@@ -146,6 +146,9 @@ public interface CheckpointStore extends Lifecycle {
    * answer that a newer one may exist, because going on from an older one would lose work unseen.
    * For the same reason it fails with {@link UnreadableCheckpointsException} if there are
    * checkpoints of which none is good, or if a newer one than the good one cannot be read now.
+   *
+   * <p>In a cluster, the call is also refused if it cannot rule out a deletion of its result. That
+   * needs an answer from a majority, or from all nodes that keep the store's checkpoints.
    */
   CompletableFuture<Optional<CheckpointInfo>> latest();
 
@@ -170,12 +173,13 @@ public interface CheckpointStore extends Lifecycle {
   /**
    * Deletes the checkpoint {@code id}, if it exists. In a cluster, the deletion is recorded and
    * final: every node removes its copy, even one that is down now, and so does this store's
-   * archive. Only the restore of a backup brings the checkpoint back. Without a cluster, the call
-   * deletes only this node's copy.
+   * archive if it permits that. Only the restore of a backup brings the checkpoint back. Without a
+   * cluster, the call deletes only this node's copy.
    *
-   * @return fails with {@link RefusedException} while the checkpoint is pinned or in use on this
-   *     node, or if only unreachable nodes may have it. A cluster needs a majority. After any
-   *     failure, the call may be repeated
+   * @return fails with {@link RefusedException} while the checkpoint is pinned or in use, or if
+   *     unreachable nodes may have all its copies. A cluster needs a majority, and records about
+   *     30,000 deletions that a holder or the archive has missed. After any failure, the call may
+   *     be repeated
    */
   CompletableFuture<Void> delete(CheckpointId id);
 

@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * The part of a store that involves its peers. It connects the {@link CheckpointPlacement} with the
@@ -103,7 +104,8 @@ final class Copies implements AutoCloseable {
     this.finder = new PeerCheckpointFinder(placement, peers, spread, newest);
     this.upkeep = new CheckpointCopyMaintainer(placement, files, peers, spread, () -> keepLast);
     this.handoff = new LastCheckpointHandoff(placement, files, peers, spread);
-    peers.exclude(this::isDeleted, this::readDeletions);
+    peers.connect(
+        deletions, new HandoffReceiver(placement, files, peers, spread, () -> keepLast));
     if (!followsList) {
       loop.execute(upkeep::restoreSoon);
     }
@@ -284,9 +286,16 @@ final class Copies implements AutoCloseable {
     return deletions;
   }
 
-  /** See {@link DeletionRecord#refresh}. */
-  CompletableFuture<Void> readDeletions() {
-    return deletions.map(DeletionRecord::refresh).orElseGet(CompletableFuture::allOf);
+  /** See {@link DeletionRecord#confirm}. */
+  CompletableFuture<Void> confirmDeletions() {
+    return deletions
+        .map(record -> record.confirm(peers, keepers().peers()))
+        .orElseGet(CompletableFuture::allOf);
+  }
+
+  /** See {@link PeerCheckpointFinder#findGone}. */
+  CompletableFuture<Predicate<CheckpointId>> findGone() {
+    return finder.findGone(files);
   }
 
   /** Returns whether {@code info} is known to be deleted in the cluster. Any thread. */
@@ -317,9 +326,9 @@ final class Copies implements AutoCloseable {
     return told;
   }
 
-  /** See {@link LastCheckpointHandoff#run}. Any thread. */
+  /** See {@link LastCheckpointHandoff#run}. */
   CompletableFuture<Void> handOffLast() {
-    return loop.call(handoff::run);
+    return handoff.run();
   }
 
   /** Makes the ids of {@code restored} free on the peers, see {@link ConflictingCheckpointCleaner}. */

@@ -1,20 +1,28 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.AgreedValue;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
+import io.quorate.core.remote.Result;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -27,27 +35,42 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  * int8 version 1 | varint count | each, the oldest first:
- *     id, as in {@link CheckpointMessage} | int64 savedAtMillis
+ *     id, as in {@link CheckpointMessage} | int64 savedAtMillis | int8 isExact
  * </pre>
  *
- * <p>A node that has not read the record may use an id again. The time of the save tells such a
- * checkpoint from the deleted one.
+ * <p>An old tombstone is dropped only after all holders and the archive have shown that they lack
+ * its checkpoint. The record therefore grows while a holder is absent.
  */
 final class DeletionRecord implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(DeletionRecord.class);
   private static final int VERSION = 1;
-  static final int MAX_TOMBSTONES = 2_000;
 
-  /** Covers an election. Checkpoints must stay usable while the voters have no majority. */
-  private static final long READ_NANOS = 5_000_000_000L;
+  /** A record with twice as many tombstones is pruned down to these newest ones. */
+  static final int KEPT_TOMBSTONES = 1_000;
+
+  /** Half of the largest command by default; about 30,000 tombstones. */
+  private static final int MAX_BYTES = 512 << 10;
 
   private static final long PURGE_NANOS = 30_000_000_000L;
   private static final StepRetryRule INSISTING =
       StepRetryRule.pausing(200_000_000L, 5_000_000_000L);
 
-  record Tombstone(CheckpointId id, long savedAtMillis) {
+  /**
+   * A deleted checkpoint. A node that has not read the record may use the id again, so the time of
+   * the save identifies the checkpoint.
+   *
+   * @param isExact false if the manifest was unknown, and {@code savedAtMillis} is an upper bound
+   */
+  record Tombstone(CheckpointId id, long savedAtMillis, boolean isExact) {
     static Tombstone of(CheckpointInfo info) {
-      return new Tombstone(info.id(), info.savedAtMillis());
+      return new Tombstone(info.id(), info.savedAtMillis(), true);
+    }
+
+    boolean covers(CheckpointInfo info) {
+      return id.equals(info.id())
+          && (isExact
+              ? info.savedAtMillis() == savedAtMillis
+              : info.savedAtMillis() <= savedAtMillis);
     }
   }
 
@@ -62,6 +85,11 @@ final class DeletionRecord implements AutoCloseable {
   private volatile List<Tombstone> known = List.of();
 
   private long knownVersion;
+
+  /** True from the first read on. This node then knows at least its own deletions. */
+  private boolean wasRead;
+
+  private boolean isPruning;
 
   /** The tombstones that {@link #lastWrite} will add, once the write before it has ended. */
   private final List<Tombstone> unwritten = new ArrayList<>();
@@ -114,7 +142,7 @@ final class DeletionRecord implements AutoCloseable {
 
   /** Returns whether {@code info} is known to be deleted. Any thread. */
   boolean covers(CheckpointInfo info) {
-    return known.contains(Tombstone.of(info));
+    return known.stream().anyMatch(tombstone -> tombstone.covers(info));
   }
 
   /** Returns whether a checkpoint with {@code id} is known to be deleted. Any thread. */
@@ -123,35 +151,89 @@ final class DeletionRecord implements AutoCloseable {
   }
 
   /**
-   * Reads the record, and removes this node's copies. Without an answer in time, the last content
-   * stays in force. Never fails.
+   * Learns all completed deletions, and removes this node's copies. Either the voters or all of
+   * {@code keepers} must answer, since the keepers include each node that has called {@code
+   * delete}. Distant or absent voters therefore cause no delay.
    */
-  CompletableFuture<Void> refresh() {
-    CompletableFuture<Void> over = new CompletableFuture<>();
-    CompletableFuture<Optional<AgreedValue.Version<byte[]>>> answer = value.read();
-    scope.finishAfter(
-        READ_NANOS,
-        () -> {
-          if (!answer.isDone()) {
-            over.complete(null);
+  CompletableFuture<Void> confirm(CheckpointPeers peers, List<NodeId> keepers) {
+    CompletableFuture<Void> sure = new CompletableFuture<>();
+    CompletableFuture<Void> agreed = value.read().thenAcceptAsync(this::learn, scope);
+    CompletableFuture<Void> told =
+        wasRead ? FutureCombinators.each(keepers, keeper -> ask(peers, keeper)) : agreed;
+    scope.then(
+        agreed.exceptionallyCompose(unread -> told),
+        (done, failure) -> {
+          if (failure == null) {
+            sure.complete(null);
+          } else {
+            String problem = "cannot rule out that the newest checkpoint is deleted: that needs";
+            sure.completeExceptionally(
+                new RefusedException(problem + " a majority, or all of " + keepers, failure));
           }
         });
-    CompletableFuture<Void> applied = answer.thenComposeAsync(this::apply, scope);
-    BackgroundFailureLogger.watch(scope, "read the deleted checkpoints", applied);
-    scope.then(applied, (done, logged) -> over.complete(null));
-    return over;
+    scope.then(
+        told,
+        (done, failure) -> {
+          if (failure == null) {
+            sure.complete(null);
+          }
+        });
+    return sure.thenComposeAsync(learned -> purge(), scope);
   }
 
-  private CompletableFuture<Void> read() {
+  private CompletableFuture<Void> ask(CheckpointPeers peers, NodeId keeper) {
+    return peers
+        .askNewKind(keeper, new CheckpointMessage.Deletions(knownVersion))
+        .thenAcceptAsync(
+            answer -> {
+              if (answer.remaining() > 0) {
+                learn(answer.varint(), answer.bytes(answer.remaining()));
+              }
+            },
+            scope)
+        .exceptionallyCompose(
+            // Release 0.3.0 records no deletions.
+            failure ->
+                Result.ofFailure(failure) instanceof Result.NotOpen<?> absent && absent.isOlder()
+                    ? CompletableFuture.allOf()
+                    : CompletableFuture.failedFuture(failure));
+  }
+
+  /** Answers {@link CheckpointMessage.Deletions}. */
+  CompletableFuture<byte[]> answer(CheckpointMessage.Deletions asked) {
+    if (!wasRead) {
+      return CompletableFuture.failedFuture(new RefusedException("the store is opening"));
+    }
+    return CompletableFuture.completedFuture(
+        knownVersion > asked.knownVersion()
+            ? new ByteWriter().varint(knownVersion).bytes(encode(known)).toByteArray()
+            : new byte[0]);
+  }
+
+  /** Reads the record from the voters, and removes this node's copies. */
+  CompletableFuture<Void> read() {
     return value.read().thenComposeAsync(this::apply, scope);
   }
 
   private CompletableFuture<Void> apply(Optional<AgreedValue.Version<byte[]>> found) {
-    if (versionOf(found) > knownVersion) {
-      known = tombstonesOf(found);
-      knownVersion = versionOf(found);
-      known.forEach(tombstone -> heardOf.accept(tombstone.id));
+    learn(found);
+    return purge();
+  }
+
+  private void learn(Optional<AgreedValue.Version<byte[]>> found) {
+    found.ifPresent(its -> learn(its.version(), its.value()));
+    wasRead = true;
+  }
+
+  private void learn(long version, byte[] content) {
+    if (version > knownVersion) {
+      known = decode(content);
+      knownVersion = version;
+      known.stream().filter(Tombstone::isExact).map(Tombstone::id).forEach(heardOf);
     }
+  }
+
+  private CompletableFuture<Void> purge() {
     return known.isEmpty() || restores > 0
         ? CompletableFuture.allOf()
         : scope.blocking(
@@ -180,13 +262,13 @@ final class DeletionRecord implements AutoCloseable {
     }
   }
 
-  /** Records the deletion of {@code info}, and removes this node's copy. Any thread. */
-  CompletableFuture<Void> add(CheckpointInfo info) {
-    return scope.call(() -> enqueue(info));
+  /** Records a deletion, and removes this node's copy. Any thread. */
+  CompletableFuture<Void> add(Tombstone tombstone) {
+    return scope.call(() -> enqueue(tombstone));
   }
 
-  private CompletableFuture<Void> enqueue(CheckpointInfo info) {
-    unwritten.add(Tombstone.of(info));
+  private CompletableFuture<Void> enqueue(Tombstone tombstone) {
+    unwritten.add(tombstone);
     if (unwritten.size() > 1) {
       return lastWrite;
     }
@@ -198,23 +280,27 @@ final class DeletionRecord implements AutoCloseable {
   private CompletableFuture<Void> write() {
     List<Tombstone> added = List.copyOf(unwritten);
     unwritten.clear();
-    return change(
-        stored -> {
-          List<Tombstone> all = stored;
-          for (Tombstone tombstone : added) {
-            all = plus(all, tombstone);
-          }
-          return all;
-        });
+    return change(stored -> Stream.concat(stored.stream(), added.stream()).distinct().toList());
   }
 
-  /** Adds {@code added} unless it is present. A full record loses its oldest tombstone. */
-  static List<Tombstone> plus(List<Tombstone> stored, Tombstone added) {
-    return stored.contains(added)
-        ? stored
-        : Stream.concat(stored.stream(), Stream.of(added))
-            .skip(Math.max(0, stored.size() + 1 - MAX_TOMBSTONES))
-            .toList();
+  /**
+   * Drops the old tombstones of a large record in the background.
+   *
+   * @param survey completes with the test for the ids of which no copy is left
+   */
+  void prune(Supplier<CompletableFuture<Predicate<CheckpointId>>> survey) {
+    if (isPruning || known.size() < 2 * KEPT_TOMBSTONES) {
+      return;
+    }
+    isPruning = true;
+    Set<Tombstone> old = new HashSet<>(known.subList(0, known.size() - KEPT_TOMBSTONES));
+    BackgroundFailureLogger.watch(
+        scope,
+        "prune the deleted checkpoints",
+        survey
+            .get()
+            .thenCompose(isGone -> remove(own -> old.contains(own) && isGone.test(own.id)))
+            .whenCompleteAsync((done, failure) -> isPruning = false, scope::finish));
   }
 
   /** Runs {@code reading}, and then revokes the deletions of the checkpoints that it has read. */
@@ -228,8 +314,11 @@ final class DeletionRecord implements AutoCloseable {
   }
 
   private CompletableFuture<Void> revoke(List<CheckpointInfo> restored) {
-    List<Tombstone> revoked = restored.stream().map(Tombstone::of).toList();
-    return change(stored -> stored.stream().filter(own -> !revoked.contains(own)).toList());
+    return remove(tombstone -> restored.stream().anyMatch(tombstone::covers));
+  }
+
+  private CompletableFuture<Void> remove(Predicate<Tombstone> isRemoved) {
+    return change(stored -> stored.stream().filter(isRemoved.negate()).toList());
   }
 
   private CompletableFuture<Void> change(UnaryOperator<List<Tombstone>> change) {
@@ -242,10 +331,28 @@ final class DeletionRecord implements AutoCloseable {
               return next.equals(stored)
                   ? apply(found)
                   : value
-                      .compareAndSet(versionOf(found), encode(next))
-                      .thenComposeAsync(won -> won ? refresh() : change(change), scope);
+                      .compareAndSet(versionOf(found), requireRoom(encode(next)))
+                      .thenComposeAsync(won -> won ? readWritten() : change(change), scope);
             },
             scope);
+  }
+
+  private static byte[] requireRoom(byte[] record) {
+    if (record.length > MAX_BYTES) {
+      throw new RefusedException(
+          "too many deleted checkpoints may still have copies: start or remove the absent nodes,"
+              + " or delete these checkpoints from the archive");
+    }
+    return record;
+  }
+
+  private CompletableFuture<Void> readWritten() {
+    return read()
+        .exceptionally(
+            failure -> {
+              throw new IndeterminateException(
+                  "the record of deleted checkpoints was written, but not read again", failure);
+            });
   }
 
   private static long versionOf(Optional<AgreedValue.Version<byte[]>> found) {
@@ -260,7 +367,7 @@ final class DeletionRecord implements AutoCloseable {
     ByteWriter out = new ByteWriter().int8(VERSION).varint(tombstones.size());
     for (Tombstone tombstone : tombstones) {
       CheckpointMessage.writeId(out, tombstone.id);
-      out.int64(tombstone.savedAtMillis);
+      out.int64(tombstone.savedAtMillis).bool(tombstone.isExact);
     }
     return out.toByteArray();
   }
@@ -270,7 +377,7 @@ final class DeletionRecord implements AutoCloseable {
     in.expectVersion(VERSION, "record of deleted checkpoints");
     List<Tombstone> tombstones = new ArrayList<>();
     for (int left = in.count(Long.BYTES, "tombstones"); left > 0; left--) {
-      tombstones.add(new Tombstone(CheckpointMessage.readId(in), in.int64()));
+      tombstones.add(new Tombstone(CheckpointMessage.readId(in), in.int64(), in.bool()));
     }
     in.expectEnd();
     return List.copyOf(tombstones);

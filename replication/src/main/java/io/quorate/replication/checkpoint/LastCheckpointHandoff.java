@@ -1,38 +1,42 @@
 package io.quorate.replication.checkpoint;
 
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.Result;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands the newest and the pinned checkpoints of each job from a closing trainer to a spare, since
- * the trainers' disks may end with their processes. The spare fetches the checkpoint, so trainers
- * that close together cause one transfer. Owned by the event loop.
+ * Hands the newest and the pinned checkpoints of each job from a closing trainer to a node that
+ * stays, since the trainer's disk may end with its process. Owned by the event loop.
+ *
+ * <p>The other trainers come first. They usually have the checkpoints, so a restart copies nothing.
+ * A closing trainer refuses, and so the last ones turn to a spare, and then to the standbys. The
+ * receiver fetches each checkpoint, so trainers that close together cause one transfer.
  */
 final class LastCheckpointHandoff {
   private static final Logger log = LoggerFactory.getLogger(LastCheckpointHandoff.class);
 
-  /** The longest wait for the roles of the other nodes, which may be closing too. */
-  private static final long ROLE_NANOS = 2_000_000_000L;
+  /** The time after which a node that neither answers nor makes progress is passed over. */
+  private static final Duration STALL = Duration.ofSeconds(10);
 
   /** The age of a new store by which all standbys have opened it. */
   private static final long OPENING_NANOS = 10_000_000_000L;
 
   private static final long PAUSE_NANOS = 250_000_000L;
-
-  /** The longest delay of the closing. */
-  static final long HANDOFF_NANOS = 20_000_000_000L;
 
   private final CheckpointPlacement placement;
   private final Scope scope;
@@ -41,6 +45,18 @@ final class LastCheckpointHandoff {
   private final CheckpointHolderRoles roles;
   private final CheckpointZonePolicy zonePolicy;
   private final long openedNanos;
+
+  /** The answers of the other nodes to {@link CheckpointMessage.IsSpare}, requested together. */
+  private final Map<NodeId, CompletableFuture<Boolean>> probes = new TreeMap<>();
+
+  /** The checkpoints that no staying node has yet, the newest of each job first. */
+  private final Deque<CheckpointId> left = new ArrayDeque<>();
+
+  /** The failures of the nodes that were tried. */
+  private final List<String> problems = new ArrayList<>();
+
+  /** The holders at the beginning. The handoff adds at most one. */
+  private List<NodeId> holders = List.of();
 
   LastCheckpointHandoff(
       CheckpointPlacement placement,
@@ -56,95 +72,130 @@ final class LastCheckpointHandoff {
     this.openedNanos = scope.nowNanos();
   }
 
-  /** Completes once a spare has the checkpoints, or none can take them in time. Never fails. */
+  /** Completes once a staying node has the checkpoints, or none can take them. Never fails. */
   CompletableFuture<Void> run() {
-    List<NodeId> holders = roles.holdersAmong(placement.listed());
-    // The cluster does not outlive a majority of its nodes. A job counts explicit copies.
-    boolean mayAddHolder =
-        placement.spares().isEmpty()
-            && 2 * holders.size() < placement.listed().size()
-            && placement.wantedCopies() == 1;
-    if (!placement.hasJob()) {
+    roles.beginClosing();
+    holders = roles.holdersAmong(placement.listed());
+    List<NodeId> candidates = placement.hasJob() ? candidates() : List.of();
+    if (candidates.stream().allMatch(this::isTrainer)) {
       return CompletableFuture.allOf();
     }
-    CompletableFuture<Void> handed =
-        askRoles(mayAddHolder ? placement.listed() : holders)
-            .thenCompose(isSpare -> handOff(isSpare, holders));
-    scope.finishAfter(
-        HANDOFF_NANOS,
-        () -> handed.completeExceptionally(new RefusedException("the copy takes too long")));
-    return handed.exceptionally(
-        failure -> {
-          log.warn(
-              "last checkpoint not handed off, keep a disk of its holders holders={} reason={}",
-              holders,
-              FailureInspector.reason(failure));
-          return null;
-        });
+    candidates.forEach(node -> probes.put(node, probe(node)));
+    return peers
+        .onDisk(this::newestAndPinned)
+        .thenAccept(left::addAll)
+        .thenCompose(found -> offerToFirst(candidates))
+        .exceptionally(
+            failure -> {
+              log.warn(
+                  "last checkpoint not handed off, keep a disk of its holders holders={} reason={}",
+                  holders,
+                  FailureInspector.reason(failure));
+              return null;
+            });
   }
 
-  private CompletableFuture<Void> handOff(
-      SortedMap<NodeId, Boolean> isSpare, List<NodeId> holders) {
-    List<NodeId> nodes = candidates(isSpare, holders);
-    if (!nodes.isEmpty()) {
-      return offerAll(nodes, holders);
-    }
-    List<NodeId> silent =
-        placement.spares().stream().filter(node -> !isSpare.containsKey(node)).toList();
-    return silent.isEmpty()
-        ? CompletableFuture.allOf()
-        : CompletableFuture.failedFuture(new RefusedException("no answer from spares " + silent));
+  private boolean isTrainer(NodeId node) {
+    return holders.contains(node) && placement.keepers().peers().contains(node);
   }
 
-  /** Completes with the answer of each other node among {@code nodes} that answers in time. */
-  private CompletableFuture<SortedMap<NodeId, Boolean>> askRoles(List<NodeId> nodes) {
-    SortedMap<NodeId, Boolean> isSpare = new TreeMap<>();
-    List<CompletableFuture<Void>> answers =
-        nodes.stream()
-            .filter(node -> !node.equals(placement.self()))
-            .map(node -> askRole(node, isSpare))
-            .toList();
-    return FutureCombinators.all(answers).thenApply(all -> isSpare);
+  /** The other trainers, then the other holders, and then the standbys if one may be added. */
+  private List<NodeId> candidates() {
+    List<NodeId> others =
+        placement.listed().stream().filter(node -> !node.equals(placement.self())).toList();
+    List<NodeId> trainers = others.stream().filter(this::isTrainer).toList();
+    // The cluster does not outlive a majority of its nodes. A job counts explicit copies.
+    boolean mayAddHolder =
+        2 * (trainers.size() + 1) < placement.listed().size() && placement.wantedCopies() == 1;
+    List<NodeId> standbys =
+        others.stream().filter(node -> mayAddHolder && !holders.contains(node)).toList();
+    return Stream.of(
+            trainers,
+            others.stream().filter(holders::contains).toList(),
+            zonePolicy.inTurn(standbys, holders))
+        .flatMap(List::stream)
+        .distinct()
+        .toList();
   }
 
   /** A short job can end before the standbys have opened its store. */
-  private CompletableFuture<Void> askRole(NodeId node, SortedMap<NodeId, Boolean> isSpare) {
-    CompletableFuture<Void> asked = new CompletableFuture<>();
-    EventLoop.Timer limit = scope.schedule(ROLE_NANOS, () -> asked.complete(null));
+  private CompletableFuture<Boolean> probe(NodeId node) {
+    CompletableFuture<Boolean> isSpare = new CompletableFuture<>();
     scope.then(
-        peers.isSpare(node),
+        peers.ask(node, new CheckpointMessage.IsSpare(), STALL).thenApply(ByteReader::bool),
         (answer, failure) -> {
-          limit.cancel();
-          if (failure == null) {
-            isSpare.put(node, answer);
-          } else if (roles.isStandby(node)
+          if (failure != null
+              && !holders.contains(node)
               && Result.ofFailure(failure) instanceof Result.NotOpen
               && scope.nowNanos() - openedNanos < OPENING_NANOS) {
-            scope.finishAfter(
-                PAUSE_NANOS, () -> FutureCombinators.pipe(askRole(node, isSpare), asked));
-            return;
+            scope.finishAfter(PAUSE_NANOS, () -> FutureCombinators.pipe(probe(node), isSpare));
+          } else {
+            FutureCombinators.settle(isSpare, answer, failure);
           }
-          asked.complete(null);
         });
-    return asked;
+    return isSpare;
   }
 
-  /** The spares that are holders, or else the standbys if a majority can record a new holder. */
-  private List<NodeId> candidates(SortedMap<NodeId, Boolean> isSpare, List<NodeId> holders) {
-    List<NodeId> spares = isSpare.keySet().stream().filter(isSpare::get).toList();
-    List<NodeId> holding = spares.stream().filter(holders::contains).toList();
-    return holding.isEmpty() && 2 * (isSpare.size() + 1) > placement.listed().size()
-        ? zonePolicy.inTurn(spares, holders)
-        : holding;
+  /** Tries the nodes in their order, but the trainers in the order of their answers. */
+  private CompletableFuture<Void> offerToFirst(List<NodeId> nodes) {
+    if (left.isEmpty()) {
+      return CompletableFuture.allOf();
+    } else if (nodes.isEmpty()) {
+      return CompletableFuture.failedFuture(new RefusedException(String.join("; ", problems)));
+    }
+    CompletableFuture<NodeId> first = new CompletableFuture<>();
+    nodes.stream()
+        .filter(node -> isTrainer(node) || node.equals(nodes.get(0)))
+        .forEach(node -> scope.then(probes.get(node), (answer, failure) -> first.complete(node)));
+    return first.thenCompose(
+        node ->
+            probes
+                .get(node)
+                .thenAccept(isSpare -> requireEligible(node, isSpare))
+                .thenCompose(eligible -> offerLeft(node))
+                .exceptionallyComposeAsync(
+                    failure -> {
+                      problems.add(node + ": " + FailureInspector.reason(failure));
+                      return offerToFirst(nodes.stream().filter(its -> !its.equals(node)).toList());
+                    },
+                    scope));
   }
 
-  private CompletableFuture<Void> offerAll(List<NodeId> nodes, List<NodeId> holders) {
+  private void requireEligible(NodeId node, boolean isSpare) {
+    long absent =
+        probes.values().stream().filter(CompletableFuture::isCompletedExceptionally).count();
+    if (!holders.contains(node) && !isSpare) {
+      throw new RefusedException("a job would count its copies");
+    } else if (!holders.contains(node) && 2 * absent >= placement.listed().size()) {
+      throw new RefusedException("no majority can record a new holder");
+    }
+  }
+
+  private CompletableFuture<Void> offerLeft(NodeId node) {
+    CheckpointId id = left.peek();
+    return id == null
+        ? CompletableFuture.allOf()
+        : offer(node, id, new TransferStallDetector(scope, STALL.toNanos()))
+            .thenCompose(kept -> peers.copyPin(node, id))
+            .thenRunAsync(left::remove, scope)
+            .thenCompose(pinned -> offerLeft(node));
+  }
+
+  /** Repeats the request while {@code node} makes progress. */
+  private CompletableFuture<Void> offer(
+      NodeId node, CheckpointId id, TransferStallDetector detector) {
     return peers
-        .onDisk(this::newestAndPinned)
-        .thenCompose(
-            ids ->
-                FutureCombinators.each(
-                    ids, id -> offer(new CheckpointMessage.Keep(id, holders.size() + 1), nodes)));
+        .askNewKind(node, new CheckpointMessage.Keep(id, holders.size() + 1), STALL)
+        .thenComposeAsync(
+            answer -> {
+              if (answer.bool()) {
+                return CompletableFuture.allOf();
+              } else if (detector.hasStalled(answer.varint())) {
+                throw new RefusedException("the copy of " + id + " makes no progress");
+              }
+              return offer(node, id, detector);
+            },
+            scope);
   }
 
   private List<CheckpointId> newestAndPinned() {
@@ -153,18 +204,5 @@ final class LastCheckpointHandoff {
         .map(Map.Entry::getValue)
         .flatMap(ids -> ids.stream().filter(id -> id.equals(ids.get(0)) || files.pinned(id)))
         .toList();
-  }
-
-  private CompletableFuture<Void> offer(CheckpointMessage.Keep keep, List<NodeId> nodes) {
-    NodeId node = nodes.get(0);
-    return peers
-        .offer(node, keep)
-        .thenCompose(kept -> peers.copyPin(node, keep.id()))
-        .exceptionallyComposeAsync(
-            failure ->
-                nodes.size() > 1
-                    ? offer(keep, nodes.subList(1, nodes.size()))
-                    : CompletableFuture.failedFuture(failure),
-            scope);
   }
 }

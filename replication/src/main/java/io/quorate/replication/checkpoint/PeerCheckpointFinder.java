@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -159,7 +160,8 @@ final class PeerCheckpointFinder {
 
   /**
    * Completes with the manifest of {@code id}, which is {@code own} if this node has it; empty if
-   * no holder has it. Fails if a peer has pinned it, or if only absent holders may have it.
+   * no answering holder has it. Fails if a peer has pinned it, or if absent holders may have all
+   * its copies, and so its pin.
    */
   CompletableFuture<Optional<CheckpointInfo>> describeUnpinned(
       CheckpointId id, Optional<CheckpointInfo> own) {
@@ -170,11 +172,29 @@ final class PeerCheckpointFinder {
                 throw new RefusedException("checkpoint " + id + " is pinned on another node");
               } else if (own.isEmpty() && !survey.of(id).isEmpty()) {
                 return peers.describe(survey.of(id).get(0), id).thenApply(Optional::of);
-              } else if (own.isEmpty() && !absentHolders(survey).isEmpty()) {
+              } else if (own.isEmpty() && mayMissPins(survey)) {
                 throw new RefusedException(
                     absentHolders(survey) + " do not answer, and may have checkpoint " + id);
               }
               return CompletableFuture.completedFuture(own);
+            });
+  }
+
+  private boolean mayMissPins(CheckpointHolderSurvey survey) {
+    return mayMissCopies(survey) || absentHolders(survey).size() >= placement.keepers().copies();
+  }
+
+  /** Completes with a test for the ids that all holders have shown to lack. */
+  CompletableFuture<Predicate<CheckpointId>> findGone(CheckpointFiles files) {
+    List<NodeId> others =
+        roles.holdersAmong(placement.listed()).stream().filter(node -> !node.equals(self)).toList();
+    return askAll(others)
+        .thenCombine(
+            peers.onDisk(files::listed),
+            (survey, own) -> {
+              survey.add(self, own);
+              boolean isComplete = survey.answered().containsAll(others);
+              return id -> isComplete && survey.of(id).isEmpty();
             });
   }
 

@@ -143,7 +143,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       host.ownLast(shared.follow());
     } else {
       store.shareRetention = shared.publish();
-      host.own(ClosingStage.HANDOFFS.add(cluster.environment(), store.copies::handOffLast));
+      host.own(ClosingStage.HANDOFFS.add(cluster.environment(), store::handOff));
       CatalogAccess catalog = CatalogAccess.of(cluster);
       store.offerToJobs(
           new JobPlacement(store.copies, Optional.of(() -> catalog.holders(host.id()))));
@@ -177,6 +177,15 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   private static StoreHost hostOf(Environment environment, CheckpointOptions options) {
     return new StoreHost(environment, "checkpoints", options.name(), options.directory());
+  }
+
+  /** Secures the last checkpoints of a closing node on another node, and in the archive. */
+  private CompletableFuture<Void> handOff() {
+    return scope.call(
+        () ->
+            CompletableFuture.allOf(
+                copies.handOffLast(),
+                archiver.map(ArchiveScheduler::drain).orElseGet(CompletableFuture::allOf)));
   }
 
   private void offerToJobs(JobPlacement placement) {
@@ -407,21 +416,30 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   private CompletableFuture<Optional<CheckpointInfo>> newest(Optional<String> job) {
-    NewestCheckpointFinder local =
-        new NewestCheckpointFinder(files, readOnly, info -> copies.isDeleted(info));
-    return whenFormed(
-        () ->
-            copies
-                .readDeletions()
-                .thenCompose(
-                    purged ->
-                        scope.blocking(
-                            directory, () -> job.map(local::findOf).orElseGet(local::find)))
-                .thenCompose(
-                    here ->
-                        copies
-                            .newerThan(here.good(), job, found -> archived(found, job))
-                            .thenApply(found -> here.requireUsable(options.directory(), found))));
+    return whenFormed(() -> findUndeleted(job));
+  }
+
+  /** Searches again if this node has missed the deletion of the checkpoint that it has found. */
+  private CompletableFuture<Optional<CheckpointInfo>> findUndeleted(Optional<String> job) {
+    NewestCheckpointFinder local = new NewestCheckpointFinder(files, readOnly, copies::isDeleted);
+    return scope
+        .blocking(directory, () -> job.map(local::findOf).orElseGet(local::find))
+        .thenCompose(
+            here ->
+                copies
+                    .newerThan(here.good(), job, found -> archived(found, job))
+                    .thenApply(found -> here.requireUsable(options.directory(), found)))
+        .thenCompose(
+            found ->
+                found.isEmpty()
+                    ? CompletableFuture.completedFuture(found)
+                    : copies
+                        .confirmDeletions()
+                        .thenCompose(
+                            known ->
+                                copies.isDeleted(found.get())
+                                    ? findUndeleted(job)
+                                    : CompletableFuture.completedFuture(found)));
   }
 
   private CompletableFuture<Optional<CheckpointInfo>> archived(
@@ -444,7 +462,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Void> delete(CheckpointId id) {
-    return new CheckpointDeleter(this, files, copies, archiver).delete(required("id", id));
+    return new CheckpointDeleter(this, environment.clock(), files, copies, archiver)
+        .delete(required("id", id));
   }
 
   @Override

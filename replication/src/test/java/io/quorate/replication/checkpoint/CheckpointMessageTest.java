@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
 import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class CheckpointMessageTest {
@@ -15,6 +16,25 @@ class CheckpointMessageTest {
 
     assertForm(new CheckpointMessage.IsSpare(), new byte[] {1, 11});
     assertForm(new CheckpointMessage.Keep(id, 3), new byte[] {1, 13, 7, 2, 'n', '1', 3});
+  }
+
+  @Test
+  void the_question_about_deletions_and_a_batch_keep_their_bytes() {
+    CheckpointId id = new CheckpointId(7, NodeId.of("n"));
+
+    assertForm(new CheckpointMessage.Deletions(5), new byte[] {1, 14, 5});
+    assertForm(
+        new CheckpointMessage.Batch(List.of(new CheckpointMessage.Fetch(id, "w", 2, 3))),
+        new byte[] {1, 15, 1, 9, 1, 6, 7, 1, 'n', 1, 'w', 2, 3});
+  }
+
+  @Test
+  void a_batch_has_only_chunks_and_fetches() {
+    byte[] nested = {1, 15, 1, 3, 1, 15, 0};
+
+    assertThatThrownBy(() -> CheckpointMessage.CODEC.decode(nested))
+        .isInstanceOf(MalformedException.class)
+        .hasMessageContaining("neither a chunk nor a fetch");
   }
 
   private static void assertForm(CheckpointMessage message, byte[] bytes) {

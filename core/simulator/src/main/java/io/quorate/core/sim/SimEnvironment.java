@@ -238,7 +238,9 @@ final class SimEnvironment implements Environment {
           }
         };
     ending.ended().whenComplete((done, failure) -> next.run());
-    long nanos = ending.work() ? components.workTimeoutNanos() : COMPONENT_NANOS;
+    long workNanos =
+        ending.handoff() ? OwnedComponents.HANDOFF_NANOS : components.workTimeoutNanos();
+    long nanos = ending.work() ? workNanos : COMPONENT_NANOS;
     simulation.schedule(simulation.nowNanos() + nanos, this, Event.Kind.TIMER, next);
   }
 
