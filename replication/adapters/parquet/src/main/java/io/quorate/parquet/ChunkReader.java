@@ -132,6 +132,7 @@ final class ChunkReader implements DataPageDecoder.Chunk {
     page.read(cells);
     // A list may continue on the next page.
     while (isList && hasEntry(rows) && !page.beginsRow()) {
+      page.readRun(cells);
       page.read(cells);
     }
     return cells;

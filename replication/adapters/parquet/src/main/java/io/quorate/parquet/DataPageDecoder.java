@@ -159,10 +159,22 @@ final class DataPageDecoder {
     if (numbers == null || most <= 0) {
       return 0;
     }
-    int count = numbers.next(into, most);
+    int count = numbers.next(into, 0, most);
     definitions.count(count, maxLevel);
     left -= count;
     return count;
+  }
+
+  /** Adds the further numbers of a list at once, as far as their levels are known to repeat. */
+  void readRun(LeafValueBuffer into) {
+    long known = Math.min(definitions.repeats(maxLevel), repetitions.repeats(repetition));
+    int count = numbers == null ? 0 : (int) Math.min(known, left - 1);
+    if (count > 0) {
+      into.add(numbers, count);
+      definitions.count(count, maxLevel);
+      repetitions.count(count, repetition);
+      left -= count;
+    }
   }
 
   /** Adds the next entry to the values of its row. */

@@ -215,8 +215,13 @@ record LeafColumn(
       return decimal(cells, i).toPlainString();
     }
     ByteBuffer bytes = ByteBuffer.wrap(cells.binary(i));
-    return kind == Kind.UUID
-        ? new UUID(bytes.getLong(), bytes.getLong()).toString()
+    if (kind == Kind.UUID) {
+      return new UUID(bytes.getLong(), bytes.getLong()).toString();
+    }
+    String text = new String(cells.binary(i), StandardCharsets.UTF_8);
+    // Only the slower decoder tells malformed bytes from a stored replacement character.
+    return text.indexOf('\ufffd') < 0
+        ? text
         : StandardCharsets.UTF_8.newDecoder().decode(bytes).toString();
   }
 

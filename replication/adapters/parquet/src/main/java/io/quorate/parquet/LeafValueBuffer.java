@@ -8,6 +8,7 @@ import java.util.BitSet;
  * doubles.
  */
 final class LeafValueBuffer {
+  private static final int MAX_RESERVED_VALUES = 4_096;
   private static final long[] NO_BITS = {};
   private static final byte[][] NO_BINARIES = {};
 
@@ -48,6 +49,18 @@ final class LeafValueBuffer {
     }
     bits[count++] = value;
     bytes += Long.BYTES;
+  }
+
+  /** Adds the next {@code more} numbers of a page. */
+  void add(NumberPageReader numbers, int more) {
+    for (int end = count + more; count < end; ) {
+      if (count == bits.length) {
+        // A damaged page may claim any number of values.
+        bits = Arrays.copyOf(bits, 2 * count + Math.min(more, MAX_RESERVED_VALUES));
+      }
+      count += numbers.next(bits, count, Math.min(end, bits.length) - count);
+    }
+    bytes += (long) Long.BYTES * more;
   }
 
   void add(byte[] value) {

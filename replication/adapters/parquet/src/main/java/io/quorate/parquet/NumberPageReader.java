@@ -38,11 +38,11 @@ abstract class NumberPageReader {
     return batch[next++];
   }
 
-  /** Reads 1 to {@code most} values into {@code values}, and returns their number. */
-  final int next(long[] values, int most) {
-    values[0] = next();
+  /** Reads 1 to {@code most} values to {@code values[at]} and on, and returns their number. */
+  final int next(long[] values, int at, int most) {
+    values[at] = next();
     int more = Math.min(most - 1, end - next);
-    System.arraycopy(batch, next, values, 1, more);
+    System.arraycopy(batch, next, values, at + 1, more);
     next += more;
     return 1 + more;
   }

@@ -24,10 +24,18 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Compares numbers that are decoded in batches with those that Parquet's own writer was given. */
 class NumberColumnsTest {
-  private static final List<String> COLUMNS = List.of("i", "l", "f", "d");
+  private static final List<String> COLUMNS = List.of("i", "l", "f", "d", "v");
   private static final MessageType SCHEMA =
       MessageTypeParser.parseMessageType(
-          "message m { required int32 i; optional int64 l; optional float f; optional double d; }");
+          """
+          message rows {
+            required int32 i;
+            optional int64 l;
+            optional float f;
+            optional double d;
+            required group v (LIST) { repeated group list { optional float element; } }
+          }\
+          """);
   private static final int ROWS = 5_000;
 
   @TempDir Path directory;
@@ -43,13 +51,33 @@ class NumberColumnsTest {
       row.append("l", (long) value << 33).append("f", value / 7f).append("d", value / 7.0);
     }
     OptionalDouble none = OptionalDouble.empty();
-    written.add(
-        List.of(
-            OptionalDouble.of(value),
-            isNull ? none : OptionalDouble.of((double) ((long) value << 33)),
-            isNull ? none : OptionalDouble.of(value / 7f),
-            isNull ? none : OptionalDouble.of(value / 7.0)));
+    List<OptionalDouble> cells =
+        new ArrayList<>(
+            List.of(
+                OptionalDouble.of(value),
+                isNull ? none : OptionalDouble.of((double) ((long) value << 33)),
+                isNull ? none : OptionalDouble.of(value / 7f),
+                isNull ? none : OptionalDouble.of(value / 7.0)));
+    Group list = row.addGroup("v");
+    for (int left = number % 10 == 0 ? random.nextInt(200) : 0; left > 0; left--) {
+      Group element = list.addGroup("list");
+      float item = random.nextInt(100) == 0 ? Float.NaN : random.nextInt(50);
+      if (!Float.isNaN(item)) {
+        element.append("element", item);
+      }
+      cells.add(OptionalDouble.of(item));
+    }
+    written.add(cells);
     return row;
+  }
+
+  private static List<OptionalDouble> cellsOf(ParquetRow row) {
+    List<OptionalDouble> cells = new ArrayList<>();
+    COLUMNS.subList(0, 4).forEach(column -> cells.add(row.optionalNumber(column)));
+    for (float item : row.floats("v")) {
+      cells.add(OptionalDouble.of(item));
+    }
+    return cells;
   }
 
   @ParameterizedTest
@@ -69,7 +97,7 @@ class NumberColumnsTest {
       }
     }
     ParquetFormat<List<OptionalDouble>> format =
-        ParquetFormat.of(COLUMNS, row -> COLUMNS.stream().map(row::optionalNumber).toList());
+        ParquetFormat.of(COLUMNS, NumberColumnsTest::cellsOf);
 
     for (int first = 0; first < ROWS; first += 1 + random.nextInt(1_000)) {
       List<List<OptionalDouble>> read = new ArrayList<>();
