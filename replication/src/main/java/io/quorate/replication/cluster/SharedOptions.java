@@ -92,17 +92,22 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
     return new SharedOptions(directory, numbers);
   }
 
-  /**
-   * Stores these options in the background, until that succeeds or {@code scope} closes.
-   *
-   * @return true if no node has stored options before, which means that the store is new
-   */
-  public CompletableFuture<Boolean> publish(ClusterNode cluster, String valueName, Scope scope) {
-    return publish(cluster, valueName, scope, former -> this);
+  /** Stores these options in the background, until that succeeds or {@code scope} closes. */
+  public void publish(ClusterNode cluster, String valueName, Scope scope) {
+    publish(cluster, valueName, scope, former -> this);
   }
 
   /** As the other method, but stores the result of {@code merge} if there are former options. */
-  public CompletableFuture<Boolean> publish(
+  public void publish(
+      ClusterNode cluster, String valueName, Scope scope, UnaryOperator<SharedOptions> merge) {
+    BackgroundFailureLogger.watch(
+        scope, "share the options", store(cluster, valueName, scope, merge));
+  }
+
+  /**
+   * Completes with true if no node has stored options before, which means that the store is new.
+   */
+  CompletableFuture<Boolean> store(
       ClusterNode cluster, String valueName, Scope scope, UnaryOperator<SharedOptions> merge) {
     AgreedValue<byte[]> value = cluster.agreed(valueName);
 
@@ -124,8 +129,6 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
                                   found.map(AgreedValue.Version::version).orElse(0L), bytes)
                               .thenApply(stored -> stored && found.isEmpty());
                     });
-    CompletableFuture<Boolean> published = scope.repeat(attempt, INSISTING);
-    BackgroundFailureLogger.watch(scope, "share the options", published);
-    return published;
+    return scope.repeat(attempt, INSISTING);
   }
 }

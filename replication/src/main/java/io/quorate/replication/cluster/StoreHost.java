@@ -195,15 +195,21 @@ public final class StoreHost {
         .thenCompose(checked -> opening.get());
   }
 
-  /**
-   * Publishes the application's options, with which other nodes maintain the store.
-   *
-   * @return true if this node is the first to open the store
-   */
-  public CompletableFuture<Boolean> share(ClusterNode cluster, SharedOptions options) {
-    return isForMaintenance()
-        ? CompletableFuture.completedFuture(false)
-        : options.publish(cluster, valueName("options"), scope);
+  /** Publishes the application's options, with which other nodes maintain the store. */
+  public void share(ClusterNode cluster, SharedOptions options) {
+    share(cluster, options, isNew -> {});
+  }
+
+  /** As the other method, and passes on whether this node is the first to open the store. */
+  public void share(ClusterNode cluster, SharedOptions options, Consumer<Boolean> onShared) {
+    if (!isForMaintenance()) {
+      BackgroundFailureLogger.watch(
+          scope,
+          "share the options",
+          options
+              .store(cluster, valueName("options"), scope, former -> options)
+              .thenAccept(onShared));
+    }
   }
 
   /** Holds calls until the store can serve them. */

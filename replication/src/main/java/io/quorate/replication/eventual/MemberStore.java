@@ -54,6 +54,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
   private final Codec<K> keys;
   final StoreCallMeter.Pair meters;
   private volatile boolean standalone;
+  private volatile boolean isNewStore;
 
   /** Null until the gate opens. */
   volatile EventualNode node;
@@ -117,21 +118,25 @@ abstract class MemberStore<K, V> implements Lifecycle {
             .with("repairIntervalNanos", StoreCallRunner.nanosOf(options.repairInterval()));
     Supplier<CompletableFuture<EventualNode>> opening =
         () -> {
-          CompletableFuture<Boolean> isNew = host.share(cluster, shared);
-          CompletableFuture<EventualNode> files =
-              EventualNode.open(
-                  environment,
-                  List.of(),
-                  listed,
-                  host::generation,
-                  options,
-                  kind,
-                  host.isForMaintenance());
-          files.thenAcceptBoth(isNew, EventualNode::skipFirstSyncIf);
-          return files;
+          host.share(cluster, shared, this::shared);
+          return EventualNode.open(
+              environment,
+              List.of(),
+              listed,
+              host::generation,
+              options,
+              kind,
+              host.isForMaintenance());
         };
     host.begin(
         host.claim().whenFree(() -> host.inOwnDirectory(opening)), this::opened, this::checkKeys);
+  }
+
+  private void shared(boolean isFirst) {
+    isNewStore = isFirst;
+    if (node != null) {
+      node.skipFirstSyncIf(isFirst);
+    }
   }
 
   private CompletableFuture<Optional<String>> checkKeys(EventualNode opened) {
@@ -151,6 +156,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
   /** Receives the node before any operation begins. */
   void opened(EventualNode opened) {
     node = opened;
+    opened.skipFirstSyncIf(isNewStore);
     values = values.within(opened.maxPayloadBytes());
   }
 
