@@ -3,6 +3,7 @@ package io.quorate.replication.crdt;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import java.util.Map;
 
 /**
  * The author of changes to a mergeable value: one disk of one node. Values have an entry for each
@@ -33,8 +34,22 @@ public record Actor(NodeId node, long epoch) implements Comparable<Actor> {
   }
 
   static Actor read(ByteReader in) {
+    return of(in.text(64, "node"), in.int64(), in);
+  }
+
+  /** As {@link #read(ByteReader)}, but reuses the {@code last} actor of each node's name. */
+  static Actor read(ByteReader in, Map<String, Actor> last) {
     String node = in.text(64, "node");
     long epoch = in.int64();
+    Actor actor = last.get(node);
+    if (actor == null || actor.epoch != epoch) {
+      actor = of(node, epoch, in);
+      last.put(node, actor);
+    }
+    return actor;
+  }
+
+  private static Actor of(String node, long epoch, ByteReader in) {
     try {
       return new Actor(NodeId.of(node), epoch);
     } catch (IllegalArgumentException e) {

@@ -30,7 +30,11 @@ public record Dot(Actor actor, long counter) implements Comparable<Dot> {
   }
 
   static Dot read(ByteReader in) {
-    Actor actor = Actor.read(in);
+    return read(in, Actor.read(in));
+  }
+
+  /** Reads the counter that follows {@code actor}. */
+  static Dot read(ByteReader in, Actor actor) {
     long counter = in.varint();
     if (counter < 1) {
       throw in.malformed("a dot of 0");

@@ -4,8 +4,8 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.Map;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -27,7 +27,8 @@ public record OrSet<E extends Comparable<? super E>>(
     SortedMap<E, SortedSet<Dot>> dots, VersionVector seen) {
   public OrSet {
     SortedMap<E, SortedSet<Dot>> copy = new TreeMap<>();
-    dots.forEach((e, its) -> copy.put(e, Collections.unmodifiableSortedSet(new TreeSet<>(its))));
+    copy.putAll(dots);
+    copy.replaceAll((element, its) -> DotSet.copyOf(its));
     dots = Collections.unmodifiableSortedMap(copy);
   }
 
@@ -50,7 +51,7 @@ public record OrSet<E extends Comparable<? super E>>(
   public OrSet<E> add(Actor actor, E element) {
     Dot dot = seen.next(actor);
     SortedMap<E, SortedSet<Dot>> next = new TreeMap<>(dots);
-    next.put(element, new TreeSet<>(Set.of(dot)));
+    next.put(element, new DotSet(dot));
     return new OrSet<>(next, seen.with(dot));
   }
 
@@ -64,22 +65,33 @@ public record OrSet<E extends Comparable<? super E>>(
   /** An addition stays if both have it, or if one has it and the other has never seen it. */
   public OrSet<E> merge(OrSet<E> other) {
     SortedMap<E, SortedSet<Dot>> merged = new TreeMap<>();
-    keep(dots, other, merged);
-    keep(other.dots, this, merged);
+    dots.forEach(
+        (element, its) -> {
+          SortedSet<Dot> theirs = other.dots.getOrDefault(element, Collections.emptySortedSet());
+          keep(element, its.equals(theirs) ? its : surviving(its, theirs, other.seen), merged);
+        });
+    other.dots.forEach(
+        (element, theirs) -> {
+          if (!dots.containsKey(element)) {
+            keep(element, surviving(Collections.emptySortedSet(), theirs, other.seen), merged);
+          }
+        });
     return new OrSet<>(merged, seen.join(other.seen));
   }
 
-  private static <E extends Comparable<? super E>> void keep(
-      Map<E, SortedSet<Dot>> from, OrSet<E> other, Map<E, SortedSet<Dot>> merged) {
-    from.forEach(
-        (element, its) -> {
-          SortedSet<Dot> theirs = other.dots.getOrDefault(element, Collections.emptySortedSet());
-          for (Dot dot : its) {
-            if (theirs.contains(dot) || !other.seen.contains(dot)) {
-              merged.computeIfAbsent(element, e -> new TreeSet<>()).add(dot);
-            }
-          }
-        });
+  /** The additions of one element that stay, given those of this set and of the other. */
+  private SortedSet<Dot> surviving(
+      SortedSet<Dot> ours, SortedSet<Dot> theirs, VersionVector seenByOther) {
+    SortedSet<Dot> kept = new TreeSet<>(ours);
+    kept.removeIf(dot -> !theirs.contains(dot) && seenByOther.contains(dot));
+    theirs.stream().filter(dot -> !seen.contains(dot)).forEach(kept::add);
+    return kept;
+  }
+
+  private static <E> void keep(E element, SortedSet<Dot> its, Map<E, SortedSet<Dot>> merged) {
+    if (!its.isEmpty()) {
+      merged.put(element, its);
+    }
   }
 
   /** A codec, given one for elements: what was seen, then each element with its dots, in order. */
@@ -102,13 +114,10 @@ public record OrSet<E extends Comparable<? super E>>(
         VersionVector seen = VersionVector.CODEC.read(in);
         int size = in.count(2 + Dot.MIN_BYTES, "elements");
         SortedMap<E, SortedSet<Dot>> dots = new TreeMap<>();
+        Map<String, Actor> actors = new HashMap<>();
         for (int i = 0; i < size; i++) {
           E element = elements.decode(in.block());
-          int count = in.count(Dot.MIN_BYTES, "dots");
-          SortedSet<Dot> its = new TreeSet<>();
-          for (int j = 0; j < count; j++) {
-            its.add(Dot.read(in));
-          }
+          SortedSet<Dot> its = readDots(in, actors);
           if (its.isEmpty() || dots.put(element, its) != null) {
             throw in.malformed("an element twice or without an addition");
           }
@@ -116,5 +125,17 @@ public record OrSet<E extends Comparable<? super E>>(
         return new OrSet<>(dots, seen);
       }
     };
+  }
+
+  private static SortedSet<Dot> readDots(ByteReader in, Map<String, Actor> actors) {
+    int count = in.count(Dot.MIN_BYTES, "dots");
+    if (count == 1) {
+      return new DotSet(Dot.read(in, Actor.read(in, actors)));
+    }
+    SortedSet<Dot> dots = new TreeSet<>();
+    for (int i = 0; i < count; i++) {
+      dots.add(Dot.read(in, Actor.read(in, actors)));
+    }
+    return dots;
   }
 }
