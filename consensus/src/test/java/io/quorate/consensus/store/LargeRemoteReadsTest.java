@@ -10,6 +10,7 @@ import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -58,6 +59,27 @@ class LargeRemoteReadsTest {
   @Test
   void each_voter_sends_a_third_of_the_values() {
     assertThat(valuesFromEachVoter(Read.LINEARIZABLE)).containsOnly((long) READS / VOTERS.size());
+  }
+
+  @Test
+  void values_of_a_kilobyte_come_from_one_voter_at_a_time_and_from_all_in_the_end() {
+    sim.await(client.put("small", new byte[1_000]), LIMIT);
+    List<Long> senders = new ArrayList<>();
+    for (int i = 0; i < 1_000; i++) {
+      List<Long> before = VOTERS.stream().map(this::sentBytes).toList();
+      sim.await(client.get("small"), LIMIT);
+      IntStream.range(0, VOTERS.size())
+          .filter(voter -> sentBytes(VOTERS.get(voter)) - before.get(voter) >= 1_000)
+          .forEach(voter -> senders.add((long) voter));
+    }
+
+    // The first reads still expect the large value.
+    List<Long> settled = senders.subList(100, senders.size());
+    assertThat(settled).contains(0L, 1L, 2L);
+    assertThat(
+            IntStream.range(1, settled.size())
+                .filter(i -> !settled.get(i).equals(settled.get(i - 1))))
+        .hasSizeBetween(2, 4);
   }
 
   @Test

@@ -254,7 +254,7 @@ public final class GroupClient<C, R> {
       if (isServedHere()) {
         return self;
       }
-      return takesTurns() ? largeReads.next() : router.choose();
+      return takesTurns() ? largeReads.next(linkBytes) : router.choose();
     }
 
     void transmit() {

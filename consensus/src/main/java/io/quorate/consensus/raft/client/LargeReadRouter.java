@@ -39,6 +39,11 @@ final class LargeReadRouter {
 
   private static final long MAX_OWN_PAUSE_NANOS = 60_000_000_000L;
 
+  /** Answers up to this size share a turn, and with it a bundle and the leader's confirmation. */
+  private static final int MAX_SHARED_BYTES = 2 << 10;
+
+  private static final int TURN_BYTES = 256 << 10;
+
   /** The times of a voter's last answers. */
   private static final class Pace {
     private final long[] recentNanos = new long[ANSWERS];
@@ -80,6 +85,9 @@ final class LargeReadRouter {
   /** The position of the last read's voter among the named members. */
   private int turn;
 
+  /** The expected size of the answers in that voter's turn. */
+  private int turnBytes;
+
   /** Reads stay with the router's member until this time. */
   private long resumeNanos;
 
@@ -120,11 +128,13 @@ final class LargeReadRouter {
   }
 
   /** Returns the next usable voter in turn, or else the router's member. */
-  NodeId next() {
+  NodeId next(int answerBytes) {
     List<NodeId> named = router.namedMembers();
     boolean isPaused = router.scope().nowNanos() - resumeNanos < 0;
+    boolean staysWithVoter = answerBytes <= MAX_SHARED_BYTES && turnBytes < TURN_BYTES;
+    turnBytes = staysWithVoter ? turnBytes + answerBytes : 0;
     for (int i = 0; i < named.size() && isNear && !isPaused; i++) {
-      turn = (turn + 1) % named.size();
+      turn = (turn + (i == 0 && staysWithVoter ? 0 : 1)) % named.size();
       NodeId next = named.get(turn);
       if (router.isResponsiveVoter(next) && !isSlow(next) && mayProbe(next)) {
         return next;

@@ -78,11 +78,11 @@ public final class RemoteQueryCodec {
     } else {
       try {
         request.respond(
-            new ByteWriter(answer.bytes().length + 10)
+            new ByteWriter(1 + ByteWriter.varintBytes(answer.index()) + answer.bytes().length)
                 .int8(ANSWERED)
                 .varint(answer.index())
                 .bytes(answer.bytes())
-                .toByteArray());
+                .finish());
       } catch (IllegalArgumentException e) {
         request.respond(
             noAnswer("the answer of " + answer.bytes().length + " bytes is too large to send"));

@@ -78,16 +78,23 @@ final class RequestBundleService {
   }
 
   private static byte[] answersOf(List<Part> parts) {
-    ByteWriter out = new ByteWriter();
+    List<Optional<byte[]>> answers = new ArrayList<>(parts.size());
+    int size = 0;
     for (Part part : parts) {
+      int room = MAX_ANSWER_BYTES - size;
       Optional<byte[]> answer =
-          part.answer
-              .getNow(Optional.empty())
-              .filter(bytes -> out.size() + bytes.length <= MAX_ANSWER_BYTES);
+          part.answer.getNow(Optional.empty()).filter(bytes -> bytes.length <= room);
+      answers.add(answer);
+      size +=
+          1 + answer.map(bytes -> ByteWriter.varintBytes(bytes.length) + bytes.length).orElse(0);
+    }
+    // With exactly enough room, each answer is copied once.
+    ByteWriter out = new ByteWriter(size);
+    for (Optional<byte[]> answer : answers) {
       out.bool(answer.isPresent());
       answer.ifPresent(out::block);
     }
-    return out.toByteArray();
+    return out.finish();
   }
 
   private record Part(Request bundle, byte[] payload, CompletableFuture<Optional<byte[]>> answer)

@@ -146,11 +146,13 @@ public final class StoreQueryCodec {
   }
 
   private static byte[] record(StoreRecord record) {
-    ByteWriter out = new ByteWriter().bool(record != null);
-    if (record != null) {
-      StoreRecord.CODEC.write(out, record);
+    if (record == null) {
+      return new ByteWriter(1).bool(false).finish();
     }
-    return out.toByteArray();
+    // With exactly enough room, the value is copied once.
+    ByteWriter out = new ByteWriter(1 + record.encodedBytes()).bool(true);
+    StoreRecord.CODEC.write(out, record);
+    return out.finish();
   }
 
   /** Decodes the record of a key; null if there is none. */

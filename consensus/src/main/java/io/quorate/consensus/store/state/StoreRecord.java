@@ -46,6 +46,14 @@ public record StoreRecord(byte[] value, long version, long expiryMillis) {
     out.varint(version).varint(0);
   }
 
+  /** The number of bytes that {@link #CODEC} writes. */
+  int encodedBytes() {
+    return ByteWriter.varintBytes(value.length)
+        + value.length
+        + ByteWriter.varintBytes(version)
+        + ByteWriter.varintBytes(expiryMillis);
+  }
+
   static long heapBytes(int valueLength) {
     return OBJECT_BYTES + (long) valueLength;
   }
