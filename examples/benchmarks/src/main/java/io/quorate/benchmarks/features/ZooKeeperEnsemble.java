@@ -27,8 +27,8 @@ final class ZooKeeperEnsemble implements AutoCloseable {
   ZooKeeperEnsemble(Path directory) throws Exception {
     System.setProperty("zookeeper.admin.enableServer", "false");
     System.setProperty("zookeeper.sasl.client", "false");
-    // Servers log each refused connection to a peer that has not started yet.
-    System.setProperty("org.slf4j.simpleLogger.log.org.apache.zookeeper", "error");
+    // Servers log errors for each peer that starts later, or stops earlier.
+    System.setProperty("org.slf4j.simpleLogger.log.org.apache.zookeeper", "off");
     List<Integer> ports = LoopbackPorts.free(SERVERS * PORTS_PER_SERVER);
     for (int number = 0; number < SERVERS; number++) {
       servers.add(start(directory.resolve("server" + number), number, ports));
