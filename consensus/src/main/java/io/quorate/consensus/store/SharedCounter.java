@@ -46,10 +46,10 @@ public final class SharedCounter {
 
   private boolean adding;
 
-  /** True once the log allows additions. Owned by the batch in progress, as are the next fields. */
-  private boolean addsDirectly;
-
-  /** The value that the last addition has found. It only decides which additions overflow. */
+  /**
+   * The value that the last addition has found, which only decides which additions overflow. Owned
+   * by the batch in progress, as is {@link #last}.
+   */
   private long expected;
 
   /** The value after the last conditional write, or null. */
@@ -116,7 +116,7 @@ public final class SharedCounter {
   }
 
   private void add(AdditionBatch batch) {
-    if (!addsDirectly) {
+    if (!access.allowsAdditions()) {
       addInTurn(batch, TIMEOUT);
       return;
     }
@@ -174,8 +174,7 @@ public final class SharedCounter {
   }
 
   private CompletableFuture<Attempt<End>> attempt(AdditionBatch batch, TurnReply reply) {
-    addsDirectly |= reply.answer() == TurnRequest.Answer.ADD;
-    return addsDirectly ? submitAddition(batch) : readAndWrite(batch);
+    return reply.answer() == TurnRequest.Answer.ADD ? submitAddition(batch) : readAndWrite(batch);
   }
 
   private CompletableFuture<Attempt<End>> submitAddition(AdditionBatch batch) {

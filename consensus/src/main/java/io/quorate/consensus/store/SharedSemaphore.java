@@ -26,6 +26,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -48,12 +49,18 @@ public final class SharedSemaphore {
   private static final int MAX_PERMITS = 1_024;
   private static final long MIN_TTL_MILLIS = 30;
 
+  /** With this many held permits, a scan costs more than an occasional write that fails. */
+  private static final int MANY_HELD = 64;
+
   private final ConsistentStore<Long, String> store;
   private final StoreAccess access;
   private final KeptValues keptValues;
   private final int permits;
   private final String owner;
   private final long ttlMillis;
+
+  /** The keys that a holder has released while many permits were held; null if there are none. */
+  private final AtomicReference<List<byte[]>> released = new AtomicReference<>();
 
   private SharedSemaphore(
       ConsistentStore<Long, String> store, int permits, String owner, long ttlMillis) {
@@ -129,13 +136,31 @@ public final class SharedSemaphore {
     TurnRequest turn = new TurnRequest(KeyFilter.ALL, permits, count, id, 0, !timeout.isZero());
     Supplier<CompletableFuture<LockAcquisition.Attempt<Kept>>> attempt =
         () ->
-            attempt(turn, permits)
+            attempt(turn)
                 .thenApply(
                     outcome -> {
                       outcome.taken().ifPresent(granted);
                       return outcome;
                     });
     return new LockAcquisition<>(access, turn, countable, reply -> attempt.get()).begin();
+  }
+
+  /** Tries the permits that this process has released, which saves a scan of all held ones. */
+  private CompletableFuture<LockAcquisition.Attempt<Kept>> attempt(TurnRequest turn) {
+    List<byte[]> keys = released.getAndSet(null);
+    if (keys == null || keys.size() != turn.size()) {
+      return attempt(turn, permits);
+    }
+    // Permits of processes that still use a higher number count too.
+    ScanRange higher = new ScanRange(store.encode((long) permits), store.encode(Long.MAX_VALUE), 1);
+    return access
+        .scan(higher, Read.LINEARIZABLE, taken -> taken)
+        .thenCompose(taken -> taken.found().isEmpty() ? take(keys, true) : notTaken(taken.index()))
+        .thenCompose(
+            outcome ->
+                outcome.taken().isEmpty()
+                    ? attempt(turn, permits)
+                    : CompletableFuture.completedFuture(outcome));
   }
 
   /** Chooses again, up to {@code retries} times, if another caller has taken a chosen permit. */
@@ -148,7 +173,7 @@ public final class SharedSemaphore {
             taken ->
                 taken.found().size() + turn.size() > permits
                     ? notTaken(taken.index())
-                    : take(choose(taken.found(), turn))
+                    : take(choose(taken.found(), turn), taken.found().size() >= MANY_HELD)
                         .thenCompose(
                             outcome ->
                                 outcome.taken().isEmpty() && retries > 0
@@ -169,13 +194,20 @@ public final class SharedSemaphore {
         .toList();
   }
 
-  private CompletableFuture<LockAcquisition.Attempt<Kept>> take(List<byte[]> keys) {
+  private CompletableFuture<LockAcquisition.Attempt<Kept>> take(List<byte[]> keys, boolean reused) {
     List<KeyCondition> absent =
         keys.stream().map(key -> new KeyCondition(key, KeyCondition.Kind.ABSENT, 0)).toList();
     byte[] value = store.encodeValue(owner);
     List<StoreMutation> changes =
         keys.stream().map(key -> new StoreMutation(key, value, ttlMillis)).toList();
-    return LeaseWriter.write(access, keptValues, absent, changes);
+    return LeaseWriter.writeAfterRead(access, keptValues, absent, changes)
+        .thenApply(
+            outcome -> {
+              if (reused && outcome.taken().isPresent()) {
+                LeaseHandoffWait.whenStopped(outcome.taken().get(), () -> released.set(keys));
+              }
+              return outcome;
+            });
   }
 
   private static CompletableFuture<LockAcquisition.Attempt<Kept>> notTaken(long index) {

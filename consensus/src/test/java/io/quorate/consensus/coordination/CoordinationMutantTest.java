@@ -53,8 +53,8 @@ class CoordinationMutantTest {
             mutant(
                 "permits are taken without a condition",
                 "store.SharedSemaphore",
-                "LeaseWriter.write(access, keptValues, absent, changes)",
-                "LeaseWriter.write(access, keptValues, List.of(), changes)"),
+                "LeaseWriter.writeAfterRead(access, keptValues, absent, changes)",
+                "LeaseWriter.writeAfterRead(access, keptValues, List.of(), changes)"),
             "sharing",
             "parts held"),
         new Bug(

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.state.CounterAddition;
+import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.codec.Codec;
@@ -15,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -33,6 +35,45 @@ class ContendedCounterTest {
       contend(store, counters);
 
       assertThat(store.entries() - before).isEqualTo(ADDITIONS);
+    }
+  }
+
+  @Test
+  void the_first_addition_to_a_further_counter_takes_no_turn() {
+    withManyCounters(1);
+  }
+
+  static void withManyCounters(long seed) {
+    try (ContendedStore store = new ContendedStore(seed)) {
+      contend(store, counters(store));
+      ConsistentStore<String, Long> client = store.on(CLIENT);
+
+      long puts = store.bytesToClient(() -> callAll(store, key -> client.put("p" + key, 1L)));
+      long additions =
+          store.bytesToClient(
+              () -> callAll(store, key -> SharedCounter.of(client, "n" + key).add(1)));
+
+      // Each result has the 8 bytes of a value.
+      assertThat(additions).as("answers to additions").isBetween(puts, puts + 12 * ADDITIONS);
+    }
+  }
+
+  private static void callAll(ContendedStore store, IntFunction<CompletableFuture<Long>> call) {
+    IntStream.range(0, ADDITIONS).mapToObj(call).toList().forEach(store::await);
+  }
+
+  @Test
+  void the_leader_appends_no_addition_before_the_level() {
+    beforeLevel(1);
+  }
+
+  static void beforeLevel(long seed) {
+    try (ContendedStore store = new ContendedStore(seed)) {
+      StoreCommand addition = new CounterAddition(1, 0, 0).to(store.on(CLIENT).encode("n"));
+
+      store.await(store.on(CLIENT).access().submit(addition, result -> result));
+
+      assertThat(store.await(store.on(0).get("n"))).as("counter before the level").isEmpty();
     }
   }
 

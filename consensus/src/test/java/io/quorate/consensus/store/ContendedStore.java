@@ -71,6 +71,15 @@ final class ContendedStore implements AutoCloseable {
     return status().appliedIndex();
   }
 
+  /** The bytes that the members send to the client until {@code calls} have ended. */
+  long bytesToClient(Runnable calls) {
+    simulation.network().zone("client", ALL.get(CLIENT));
+    MEMBERS.forEach(member -> simulation.network().zone("members", member));
+    long before = simulation.network().sentBytes("members", "client");
+    calls.run();
+    return simulation.network().sentBytes("members", "client") - before;
+  }
+
   /** Restarts a node as a release with the protocol levels from 3 to {@code level}. */
   void restartAt(int number, int level) {
     node(number).crash();

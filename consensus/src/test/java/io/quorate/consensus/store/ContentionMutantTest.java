@@ -27,6 +27,25 @@ class ContentionMutantTest {
     return List.of(
         new Bug(
             new Mutant(
+                "each addition takes a turn",
+                STORE + "SharedCounter",
+                "!access.allowsAdditions()",
+                "true"),
+            ContendedCounterTest.class,
+            "withManyCounters",
+            "answers to additions"),
+        new Bug(
+            new Mutant(
+                "the leader appends additions before the level",
+                STORE + "state.StoreMachine",
+                ": !Arrays.equals(command,"
+                    + " StoreCommand.CODEC.encode(CounterAddition.LEVEL_RECORD))",
+                ": false"),
+            ContendedCounterTest.class,
+            "beforeLevel",
+            "counter before the level"),
+        new Bug(
+            new Mutant(
                 "the level is recorded beside an older member",
                 STORE + "access.StoreLevelRecorder",
                 "LEVEL = 4;",

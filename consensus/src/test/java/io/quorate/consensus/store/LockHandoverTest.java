@@ -5,6 +5,7 @@ import static io.quorate.consensus.store.ContendedStore.LIMIT;
 import static io.quorate.consensus.store.ContendedStore.repeat;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.ReleasedValue;
 import io.quorate.consensus.store.state.TurnReply;
@@ -163,6 +164,17 @@ class LockHandoverTest {
       held.close();
 
       assertThat(store.await(older).encode()).containsExactly(0);
+    }
+  }
+
+  @Test
+  void a_client_asks_for_the_log_only_with_its_first_lock() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      StoreAccess access = store.on(CLIENT).access();
+      store.await(request(store, CLIENT)).orElseThrow().close();
+
+      assertThat(access.lastLogId())
+          .isCompletedWithValue(store.await(store.on(0).access().logId()));
     }
   }
 

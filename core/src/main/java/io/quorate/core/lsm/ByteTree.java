@@ -216,6 +216,34 @@ public final class ByteTree<V> {
   }
 
   /**
+   * Counts the keys of {@code [from, to)} in O(leaves), without reading them.
+   *
+   * @param to null for no end
+   * @param limit the count stops here
+   */
+  public int count(byte[] from, byte[] to, int limit) {
+    return count(root(), from, to, limit);
+  }
+
+  private static int count(TreeNode node, byte[] from, byte[] to, int limit) {
+    if (node.leaf) {
+      int end = to == null ? node.count : keysBefore(node, to);
+      return Math.min(limit, Math.max(0, end - keysBefore(node, from)));
+    }
+    int count = 0;
+    int last = to == null ? node.count - 1 : node.floor(to);
+    for (int at = node.floor(from); at <= last && count < limit; at++) {
+      count += count(node.child(at), from, to, limit - count);
+    }
+    return count;
+  }
+
+  private static int keysBefore(TreeNode leaf, byte[] key) {
+    int at = leaf.search(key);
+    return at < 0 ? -1 - at : at;
+  }
+
+  /**
    * Visits all entries in ascending order, with their values as the codec writes them. Unlike
    * {@link #visit}, this makes no copies of small values.
    */

@@ -202,6 +202,11 @@ class ByteTreeTest {
       map.prefetch(List.of(new ByteReader(key), new ByteReader(LOWEST)));
       Long found = map.get(key);
       assertThat(found).isEqualTo(model.get(key));
+      if (i % 50 == 0) {
+        byte[] end = (beginning + "9999").getBytes(StandardCharsets.US_ASCII);
+        assertThat(map.count(key, end, Integer.MAX_VALUE)).isEqualTo(model.subMap(key, end).size());
+        assertThat(map.count(key, null, 300)).isEqualTo(Math.min(300, model.tailMap(key).size()));
+      }
     }
 
     assertThat(versions(map)).isEqualTo(new ArrayList<>(model.values()));

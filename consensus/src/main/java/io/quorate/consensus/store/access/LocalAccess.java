@@ -219,6 +219,11 @@ public final class LocalAccess implements StoreAccess {
   }
 
   @Override
+  public boolean allowsAdditions() {
+    return machine.allowsAdditions();
+  }
+
+  @Override
   public boolean hasPendingCommands() {
     return machine.replica().hasPendingCommands();
   }

@@ -38,6 +38,12 @@ public final class RemoteAccess implements StoreAccess {
   private final ResultDecodingMode decoding;
   private final AtomicLong acknowledged = new AtomicLong();
 
+  /** True if the last turn for a counter has allowed an addition. */
+  private volatile boolean allowsAdditions;
+
+  /** The last answer about the identity of the log; null before the first. */
+  private volatile Long lastLogId;
+
   public RemoteAccess(MemberRouter router, ResultDecodingMode decoding) {
     this.client = new GroupClient<>(router, StoreCommand.CODEC, StoreResult.CODEC);
     this.pollRouter = new LongPollRouter(router);
@@ -128,6 +134,9 @@ public final class RemoteAccess implements StoreAccess {
             // The member may be disconnected from the others.
             pollRouter.leave(host);
           }
+          if (turn.shortcut() == TurnRequest.Answer.ADD && told.answer().isTurn()) {
+            allowsAdditions = told.answer() == TurnRequest.Answer.ADD;
+          }
           answer.complete(told);
         });
     answer.whenComplete(
@@ -149,6 +158,11 @@ public final class RemoteAccess implements StoreAccess {
   }
 
   @Override
+  public boolean allowsAdditions() {
+    return allowsAdditions;
+  }
+
+  @Override
   public boolean hasPendingCommands() {
     return client.hasPendingCommands();
   }
@@ -163,6 +177,12 @@ public final class RemoteAccess implements StoreAccess {
   @Override
   public CompletableFuture<Long> logId() {
     return askLogId().exceptionallyCompose(error -> logIdOnceLed());
+  }
+
+  @Override
+  public CompletableFuture<Long> lastLogId() {
+    Long known = lastLogId;
+    return known == null ? logId() : CompletableFuture.completedFuture(known);
   }
 
   /** Waits for a leader, or fails with the reason why there is none; then asks again. */
@@ -181,7 +201,12 @@ public final class RemoteAccess implements StoreAccess {
     byte[] request = StoreService.header(StoreService.LOG, pollRouter.group()).toByteArray();
     return pollRouter
         .request(request, StoreService.AT_ONCE)
-        .thenApply(bytes -> new ByteReader(bytes).varint());
+        .thenApply(
+            bytes -> {
+              long logId = new ByteReader(bytes).varint();
+              lastLogId = logId;
+              return logId;
+            });
   }
 
   @Override

@@ -70,6 +70,11 @@ public interface StoreAccess extends AutoCloseable {
    */
   CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released);
 
+  /**
+   * Returns whether the log is known to allow additions to counters. A hint: the leader decides.
+   */
+  boolean allowsAdditions();
+
   /** Returns whether commands that this process has submitted still wait for their results. */
   boolean hasPendingCommands();
 
@@ -79,6 +84,11 @@ public interface StoreAccess extends AutoCloseable {
    * earlier release.
    */
   CompletableFuture<Long> logId();
+
+  /** As {@link #logId}, but may repeat the last answer, which the leader checks with a command. */
+  default CompletableFuture<Long> lastLogId() {
+    return logId();
+  }
 
   /** The index up to which changes are immediately known here; 0 if unknown. */
   long appliedIndex();

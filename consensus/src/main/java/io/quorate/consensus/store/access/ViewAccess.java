@@ -172,6 +172,11 @@ public final class ViewAccess implements StoreAccess {
   }
 
   @Override
+  public CompletableFuture<Long> lastLogId() {
+    return store.lastLogId();
+  }
+
+  @Override
   public long appliedIndex() {
     return store.appliedIndex();
   }
@@ -194,6 +199,11 @@ public final class ViewAccess implements StoreAccess {
   @Override
   public CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released) {
     return store.handOver(full(key), released);
+  }
+
+  @Override
+  public boolean allowsAdditions() {
+    return store.allowsAdditions();
   }
 
   @Override

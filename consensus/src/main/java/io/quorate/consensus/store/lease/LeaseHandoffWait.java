@@ -20,6 +20,13 @@ public final class LeaseHandoffWait {
         : CompletableFuture.completedFuture(null);
   }
 
+  /** Runs {@code action} on an event loop when {@code kept} is closed or lost. */
+  public static void whenStopped(Kept kept, Runnable action) {
+    if (kept instanceof LeaseRenewal value) {
+      value.stopped().thenRun(action);
+    }
+  }
+
   /** Finds out at once whether {@code kept}, which may be null, still exists. */
   public static void check(Kept kept) {
     if (kept instanceof LeaseRenewal value) {

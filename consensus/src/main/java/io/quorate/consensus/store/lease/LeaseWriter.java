@@ -41,16 +41,29 @@ public final class LeaseWriter {
       KeptValues owner,
       List<KeyCondition> conditions,
       List<StoreMutation> changes) {
-    return new LeaseWriter(access, owner, changes, false).write(conditions);
+    return new LeaseWriter(access, owner, changes, false).write(conditions, access.logId());
+  }
+
+  /** As {@link #write}, for a caller that has just had an answer from the leader. */
+  public static CompletableFuture<Attempt<Kept>> writeAfterRead(
+      StoreAccess access,
+      KeptValues owner,
+      List<KeyCondition> conditions,
+      List<StoreMutation> changes) {
+    return new LeaseWriter(access, owner, changes, false).write(conditions, access.lastLogId());
   }
 
   /** Writes the value of a lock and keeps it, if the lock is free or released to the caller. */
   public static CompletableFuture<Attempt<Kept>> take(
       StoreAccess access, KeptValues owner, StoreMutation change, TurnReply turn) {
     LeaseWriter writer = new LeaseWriter(access, owner, List.of(change), turn.hasSuccessor());
-    return turn.released().isPresent()
-        ? writer.takeOver(change, turn.released().get())
-        : writer.write(List.of(new KeyCondition(change.key(), KeyCondition.Kind.ABSENT, 0)));
+    if (turn.released().isPresent()) {
+      return writer.takeOver(change, turn.released().get());
+    }
+    // Without a turn, the request for the log also finds out why no leader has answered.
+    return writer.write(
+        List.of(new KeyCondition(change.key(), KeyCondition.Kind.ABSENT, 0)),
+        turn.answer().isTurn() ? access.lastLogId() : access.logId());
   }
 
   /** Watchers see the deletion of the former value, as after any other release. */
@@ -63,8 +76,9 @@ public final class LeaseWriter {
         LeaseWriter::notTaken);
   }
 
-  private CompletableFuture<Attempt<Kept>> write(List<KeyCondition> conditions) {
-    return access.logId().thenCompose(logId -> write(conditions, logId));
+  private CompletableFuture<Attempt<Kept>> write(
+      List<KeyCondition> conditions, CompletableFuture<Long> log) {
+    return log.thenCompose(logId -> write(conditions, logId));
   }
 
   /** Repeats the command if it has failed only because it named another log. */

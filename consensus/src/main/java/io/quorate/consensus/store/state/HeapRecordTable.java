@@ -80,6 +80,11 @@ final class HeapRecordTable implements RecordTable {
   }
 
   @Override
+  public int count(byte[] from, byte[] to, int limit) {
+    return records.count(from, to, limit);
+  }
+
+  @Override
   public byte[] firstExpired(long timeMillis) {
     return expiries.firstDue(timeMillis);
   }

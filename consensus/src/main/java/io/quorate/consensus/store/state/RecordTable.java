@@ -59,6 +59,13 @@ public interface RecordTable {
   /** Captures the present records for a snapshot of the store. */
   Frozen snapshot(SnapshotHeader header);
 
+  /** The number of keys in {@code [from, to)}, up to {@code limit}; {@code to} may be null. */
+  default int count(byte[] from, byte[] to, int limit) {
+    int[] count = new int[1];
+    visit(from, to, (key, record) -> ++count[0] < limit);
+    return count[0];
+  }
+
   /** Replaces the bookmarks, which are keys that {@link #visitBookmarks} finds after a restore. */
   default void bookmark(Collection<byte[]> keys) {}
 

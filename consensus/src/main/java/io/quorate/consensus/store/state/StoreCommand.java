@@ -37,6 +37,7 @@ public record StoreCommand(
   private static final int PUT_FOR_A_TIME = 1;
   private static final int DELETE = 2;
   private static final int ADD = 3;
+  private static final byte[] ADDITION_HEAD = {VERSION, 0, 1, ADD};
   private static final List<KeyCondition.Kind> CONDITIONS = List.of(KeyCondition.Kind.values());
 
   /**
@@ -216,10 +217,15 @@ public record StoreCommand(
 
   /** The key of the counter if the encoded {@code command} is an addition; otherwise null. */
   static byte[] counterOf(byte[] command) {
+    // Runs for each command: no conditions, one change, and its kind.
+    if (command.length < ADDITION_HEAD.length
+        || !Arrays.equals(
+            command, 0, ADDITION_HEAD.length, ADDITION_HEAD, 0, ADDITION_HEAD.length)) {
+      return null;
+    }
     ByteReader in = new ByteReader(command);
-    boolean adds =
-        in.uint8() == VERSION && in.varint() == 0 && in.varint() > 0 && in.uint8() == ADD;
-    return adds ? in.block() : null;
+    in.skip(ADDITION_HEAD.length);
+    return in.block();
   }
 
   /** Returns the encoded {@code command}, or one that does not hold if it is for another log. */

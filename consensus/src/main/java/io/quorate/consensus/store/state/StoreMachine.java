@@ -21,6 +21,7 @@ import io.quorate.core.rights.RequiredRight;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -281,12 +282,17 @@ public final class StoreMachine
   }
 
   /**
-   * Returns whether {@code command} adds to a counter that a client of 0.3.0 is about to read and
-   * write, which would never succeed among additions. The next release deletes this rule.
+   * Returns whether {@code command} is an addition before the level is recorded, or to a counter
+   * that a client of 0.3.0 is about to read and write, which would never succeed among additions.
    */
   private boolean mustWait(byte[] command) {
-    byte[] counter = waitQueues.isEmpty() ? null : StoreCommand.counterOf(command);
-    return counter != null && waitQueues.isReservedForWrite(CounterAddition.lineOf(counter));
+    byte[] counter = StoreCommand.counterOf(command);
+    if (counter == null) {
+      return false;
+    }
+    return allowsAdditions
+        ? waitQueues.isReservedForWrite(CounterAddition.lineOf(counter))
+        : !Arrays.equals(command, StoreCommand.CODEC.encode(CounterAddition.LEVEL_RECORD));
   }
 
   @Override

@@ -323,11 +323,6 @@ public final class WaitQueues {
     if (resource.whole()) {
       return records.get(resource.bytes()) == null ? 0 : 1;
     }
-    int[] count = new int[1];
-    records.visit(
-        resource.bytes(),
-        null,
-        (key, record) -> resource.admits(key, 0, key.length) && ++count[0] < capacity);
-    return count[0];
+    return records.count(resource.bytes(), ScanRange.endOf(resource.bytes()), capacity);
   }
 }
