@@ -1,6 +1,7 @@
 package io.quorate.consensus.bench;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.sharded.ShardOptions;
@@ -16,6 +17,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 
 /** A store of a {@link TlsCluster} in this JVM. One thread makes the calls. */
@@ -43,8 +45,13 @@ final class ClusterPeer implements Peer {
   private int turn;
 
   ClusterPeer(Path directory, int count, Route route) throws Exception {
+    this(directory, count, route, UnaryOperator.identity());
+  }
+
+  ClusterPeer(Path directory, int count, Route route, UnaryOperator<ClusterOptions> adjust)
+      throws Exception {
     routesByKey = route == Route.SHARDS_ON_PREFERRED_NODE;
-    nodes = TlsCluster.openAll(directory, count);
+    nodes = TlsCluster.openAll(directory, count, adjust);
     for (Cluster node : nodes) {
       if (route == Route.SHARDS_ON_ALL_NODES || route == Route.SHARDS_ON_PREFERRED_NODE) {
         var store = node.sharded("map", Codec.BYTES, Codec.BYTES, ShardOptions.forNodes(count));

@@ -5,6 +5,7 @@ import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -14,6 +15,9 @@ import java.util.stream.Collectors;
 /** Loads the sharded store of a real cluster from one thread, and measures the cost of a call. */
 final class ShardedLoad implements AutoCloseable {
   private static final int KEYS = 5_000;
+
+  /** Nodes that wait for a core must not elect other leaders, which would unbalance the shards. */
+  private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(3);
 
   /** The calls of a turn. A routed call runs on the node that its key prefers. */
   record Workload(boolean writes, boolean routed, int callersPerNode) {}
@@ -34,7 +38,12 @@ final class ShardedLoad implements AutoCloseable {
   private final int nodes;
 
   ShardedLoad(Path directory, int nodes) throws Exception {
-    this.peer = new ClusterPeer(directory, nodes, ClusterPeer.Route.SHARDS_ON_ALL_NODES);
+    this.peer =
+        new ClusterPeer(
+            directory,
+            nodes,
+            ClusterPeer.Route.SHARDS_ON_ALL_NODES,
+            options -> options.withRaft(options.raft().withElectionTimeout(ELECTION_TIMEOUT)));
     this.nodes = nodes;
   }
 

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -34,7 +35,11 @@ public final class TlsCluster {
 
   /** Opens one of the {@linkplain #prepare prepared} nodes, which listen on {@code ports}. */
   static Cluster open(Path directory, List<Integer> ports, int number) {
-    return Cluster.open(withoutTls(directory, ports, number).withTls(tls(directory, number)));
+    return Cluster.open(withTls(directory, ports, number));
+  }
+
+  private static ClusterOptions withTls(Path directory, List<Integer> ports, int number) {
+    return withoutTls(directory, ports, number).withTls(tls(directory, number));
   }
 
   static ClusterOptions withoutTls(Path directory, List<Integer> ports, int number) {
@@ -48,10 +53,13 @@ public final class TlsCluster {
   }
 
   /** Opens all nodes in this JVM. */
-  static List<Cluster> openAll(Path directory, int count) throws IOException {
+  static List<Cluster> openAll(Path directory, int count, UnaryOperator<ClusterOptions> adjust)
+      throws IOException {
     prepare(directory, count);
     List<Integer> ports = LoopbackPorts.free(count);
-    return IntStream.range(0, count).mapToObj(i -> open(directory, ports, i)).toList();
+    return IntStream.range(0, count)
+        .mapToObj(i -> Cluster.open(adjust.apply(withTls(directory, ports, i))))
+        .toList();
   }
 
   static String name(int number) {
