@@ -103,7 +103,6 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.models,
       io.quorate.replication,
-      io.quorate.simulator,
       io.quorate.topics,
       io.quorate.training;
   exports io.quorate.core.rights to

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
@@ -14,7 +15,8 @@ class BillOfMaterialsTest {
   @Test
   void the_bill_of_materials_has_exactly_the_published_modules() throws IOException {
     List<String> published = new ArrayList<>();
-    for (String module : find("<module>(.*)</module>", pom(""))) {
+    // Several profiles may name a module.
+    for (String module : Set.copyOf(find("<module>(.*)</module>", pom("")))) {
       if (!pom(module).contains("<maven.deploy.skip>true")) {
         published.addAll(find("(?m)^  <artifactId>(.*)</artifactId>", pom(module)));
       }

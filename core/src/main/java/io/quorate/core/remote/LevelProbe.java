@@ -18,7 +18,7 @@ import java.util.concurrent.CompletableFuture;
  * the peer's newest level.
  */
 public final class LevelProbe {
-  private static final byte MARK = -1;
+  private static final byte MARK = EndpointCarrier.LEVEL_PROBE;
 
   private LevelProbe() {}
 
@@ -35,14 +35,9 @@ public final class LevelProbe {
    * serve 0.3.0 alone, which probes for levels 2 and 3 on an application's own transport.
    */
   public static boolean answer(Request request) {
-    return answer(request, EndpointCarrier.NEWEST_LEVEL);
-  }
-
-  /** As {@link #answer(Request)}, for a simulated node whose newest level is {@code level}. */
-  public static boolean answer(Request request, int level) {
     boolean isProbe = request.payload().length == 1 && request.payload()[0] == MARK;
     if (isProbe) {
-      request.respond(new byte[] {MARK, (byte) level});
+      request.respond(new byte[] {MARK, EndpointCarrier.NEWEST_LEVEL});
     }
     return isProbe;
   }

@@ -4,7 +4,6 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.remote.LevelProbe;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.failure.NoServiceException;
@@ -166,9 +165,12 @@ final class SimEndpoint implements Endpoint {
   /** The handler would answer a probe with the level of this release. */
   private boolean answersAsOlderRelease(SimRequest request) {
     int level = transport.node().highestVersion();
-    return level >= EndpointCarrier.LOWEST_LEVEL
-        && level < EndpointCarrier.NEWEST_LEVEL
-        && LevelProbe.answer(request, level);
+    boolean isOlder = level >= EndpointCarrier.LOWEST_LEVEL && level < EndpointCarrier.NEWEST_LEVEL;
+    if (!isOlder || !Arrays.equals(request.payload(), new byte[] {EndpointCarrier.LEVEL_PROBE})) {
+      return false;
+    }
+    request.respond(new byte[] {EndpointCarrier.LEVEL_PROBE, (byte) level});
+    return true;
   }
 
   void tell(BiConsumer<Handler, NodeId> notice, NodeId peer) {

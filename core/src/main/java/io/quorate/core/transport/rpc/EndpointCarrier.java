@@ -15,6 +15,9 @@ public interface EndpointCarrier extends PeerCheckingTransport {
   /** The newest level of this release. A release that adds a kind of message raises it by one. */
   int NEWEST_LEVEL = 4;
 
+  /** A request of this single byte asks for the newest level, which follows it in the answer. */
+  byte LEVEL_PROBE = -1;
+
   /** See {@link io.quorate.core.transport.Transport#isReceivingSlowly}. */
   long SLOW_FRAME_NANOS = 50_000_000;
 
