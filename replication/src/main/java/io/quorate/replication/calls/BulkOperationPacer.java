@@ -44,8 +44,8 @@ public final class BulkOperationPacer {
   private long allowedBytes = MIN_BYTES;
   private long startedBytes;
 
-  /** The reads in flight besides the first one of each page. */
-  private int furtherReads;
+  /** The reads of the pages in flight. */
+  private int pagedReads;
 
   private long fastestNanos = Long.MAX_VALUE;
 
@@ -65,7 +65,7 @@ public final class BulkOperationPacer {
   }
 
   synchronized boolean hasRoom(int operations) {
-    return operations + furtherReads < most && startedBytes < allowedBytes;
+    return Math.max(operations, pagedReads) < most && startedBytes < allowedBytes;
   }
 
   /** The bytes that a caller may gather before it passes them on. */
@@ -88,9 +88,10 @@ public final class BulkOperationPacer {
   }
 
   /** The number of values for the next call of {@link #readPatiently}. */
-  public int pageSize() {
+  public synchronized int pageSize() {
     int fitting = PAGE_BYTES / (OPERATION_BYTES + expectedBytes());
-    return Math.max(1, Math.min(fitting, Math.min(PAGE_READS, most / 8)));
+    int room = Math.min(most / 8, most - pagedReads);
+    return Math.max(1, Math.min(fitting, Math.min(PAGE_READS, room)));
   }
 
   /**
@@ -102,9 +103,9 @@ public final class BulkOperationPacer {
       int values, Function<IntConsumer, CompletableFuture<T>> page) {
     long beforeBytes = readBytes();
     int bytes = values * (OPERATION_BYTES + expectedBytes()) - OPERATION_BYTES;
-    addFurtherReads(values - 1);
+    addPagedReads(values);
     return write(bytes, () -> page.apply(this::saw))
-        .whenComplete((result, failure) -> addFurtherReads(1 - values))
+        .whenComplete((result, failure) -> addPagedReads(-values))
         .exceptionallyCompose(
             failure ->
                 readBytes() - beforeBytes >= MIN_BYTES
@@ -113,8 +114,8 @@ public final class BulkOperationPacer {
                     : CompletableFuture.failedFuture(failure));
   }
 
-  private synchronized void addFurtherReads(int count) {
-    furtherReads += count;
+  private synchronized void addPagedReads(int count) {
+    pagedReads += count;
   }
 
   private synchronized long readBytes() {

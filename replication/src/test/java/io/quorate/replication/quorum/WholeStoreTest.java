@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -193,6 +194,22 @@ class WholeStoreTest {
               metrics.value(
                   "store_calls_total", "kind", "quorum", "store", "quorum", "operation", "read"))
           .isEqualTo(3_000);
+    }
+  }
+
+  @Test
+  void two_bulk_reads_stay_within_the_limit_of_operations() {
+    QuorumOptions options = QuorumCluster.options();
+    QuorumOptions.Limits low =
+        new QuorumOptions.Limits(
+            200, options.limits().maxValueBytes(), options.limits().maxHints());
+    try (QuorumCluster cluster = new QuorumCluster(5, 3, options.withLimits(low)).ready()) {
+      Set<String> absent = entries(8_000).keySet();
+
+      CompletableFuture<Map<String, Versioned<String>>> first = cluster.store(0).getAll(absent);
+      CompletableFuture<Map<String, Versioned<String>>> second = cluster.store(0).getAll(absent);
+
+      assertThat(await(cluster, first)).hasSize(8_000).isEqualTo(await(cluster, second));
     }
   }
 
