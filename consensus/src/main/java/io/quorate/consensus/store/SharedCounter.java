@@ -52,6 +52,12 @@ public final class SharedCounter {
    */
   private long expected;
 
+  /**
+   * True after a failed addition. The next batch then waits for a turn, so that an outage refuses
+   * it instead of leaving its outcome unknown.
+   */
+  private boolean hasFailed;
+
   /** The value after the last conditional write, or null. */
   private Value last;
 
@@ -116,7 +122,7 @@ public final class SharedCounter {
   }
 
   private void add(AdditionBatch batch) {
-    if (!access.allowsAdditions()) {
+    if (hasFailed || !access.allowsAdditions()) {
       addInTurn(batch, TIMEOUT);
       return;
     }
@@ -178,11 +184,14 @@ public final class SharedCounter {
   }
 
   private CompletableFuture<Attempt<End>> submitAddition(AdditionBatch batch) {
+    last = null;
     return access
         .submit(batch.combine(expected).to(key), result -> result)
         .handle(
-            (result, error) ->
-                error == null ? added(batch, result) : failed(FailureInspector.cause(error)));
+            (result, error) -> {
+              hasFailed = error != null;
+              return hasFailed ? failed(FailureInspector.cause(error)) : added(batch, result);
+            });
   }
 
   private Attempt<End> added(AdditionBatch batch, StoreResult result) {

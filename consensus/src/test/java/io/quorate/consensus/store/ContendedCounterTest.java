@@ -11,6 +11,7 @@ import io.quorate.consensus.store.state.CounterAddition;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.TurnRequest;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -126,6 +127,21 @@ class ContendedCounterTest {
 
       assertThat(store.await(sum)).isEqualTo(ADDITIONS + 1);
       assertThat(store.await(counters.get(CLIENT).get())).isEqualTo(ADDITIONS + 1);
+    }
+  }
+
+  @Test
+  void an_outage_refuses_all_additions_after_the_first() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      List<SharedCounter> counters = counters(store);
+      contend(store, counters);
+      store.simulation.network().isolate(store.node(CLIENT).id());
+      store.await(counters.get(CLIENT).add(1).exceptionally(failure -> 0L));
+
+      CompletableFuture<Long> second = counters.get(CLIENT).add(1);
+      store.simulation.runUntil(second::isDone, ContendedStore.LIMIT);
+
+      assertThatThrownBy(second::join).hasCauseInstanceOf(RefusedException.class);
     }
   }
 

@@ -96,6 +96,35 @@ class LockHandoverTest {
   }
 
   @Test
+  void a_single_try_gets_a_lock_that_the_successor_does_not_take() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      Line line = line(store, store.follower(), CLIENT);
+      store.simulation.network().isolate(store.node(CLIENT).id());
+      line.held().close();
+      store.simulation.run(STEP);
+
+      assertThat(store.await(store.on(store.leader()).keepIfAbsent("lock", 1L, TTL, Duration.ZERO)))
+          .isPresent();
+    }
+  }
+
+  @Test
+  void a_holder_that_stops_during_a_handover_deletes_the_lock() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      int leader = store.leader();
+      Line line = line(store, CLIENT, store.follower());
+      store.simulation.network().isolate(store.node(store.follower()).id());
+      line.held().close();
+      store.simulation.run(STEP);
+
+      store.node(CLIENT).stop();
+      store.simulation.run(STEP);
+
+      assertThat(store.await(store.on(leader).get("lock"))).isEmpty();
+    }
+  }
+
+  @Test
   void a_release_outlasts_the_leader() {
     try (ContendedStore store = new ContendedStore(1)) {
       Line line = line(store, store.follower(), CLIENT);

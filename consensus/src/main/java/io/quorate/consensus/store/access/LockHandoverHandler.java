@@ -14,8 +14,8 @@ import java.time.Duration;
 import java.util.function.Consumer;
 
 /**
- * Takes the released locks of holders to the wait queues of the leader. Any failure counts as a
- * lock that was not taken over: its holder then deletes the key, and learns the reason that way.
+ * Forwards released locks to the wait queues of the leader. Any failure counts as a lock that was
+ * not taken over: its holder then deletes the key, and learns the reason that way.
  *
  * @param group the id of the store's group
  */

@@ -23,7 +23,7 @@ public final class LeaseHandoffWait {
   /** Runs {@code action} on an event loop when {@code kept} is closed or lost. */
   public static void whenStopped(Kept kept, Runnable action) {
     if (kept instanceof LeaseRenewal value) {
-      value.stopped().thenRun(action);
+      value.stopped().whenComplete((stopped, never) -> action.run());
     }
   }
 

@@ -41,7 +41,7 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
 
   private static final int MAX_CHECKS = 10;
 
-  /** Stands for the reply in an attempt for which the caller has no turn. */
+  /** The reply for an attempt without a turn. */
   private static final TurnReply UNASKED = TurnReply.of(TurnRequest.Answer.COMPETE);
 
   private final StoreAccess access;

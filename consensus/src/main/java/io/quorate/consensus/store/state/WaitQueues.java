@@ -34,6 +34,9 @@ public final class WaitQueues {
   /** The time that a caller has to write its keys before the next one gets its turn as well. */
   public static final long GRACE_NANOS = 300_000_000;
 
+  /** The time from a handover within which the holder is expected to have deleted the key. */
+  private static final long RELEASE_NANOS = 3 * GRACE_NANOS;
+
   /** Times are subtracted before they are compared, since the clock may wrap around. */
   private static final Comparator<Waiting> ORDER =
       (left, right) -> {
@@ -106,6 +109,11 @@ public final class WaitQueues {
 
     /** The highest capacity that a caller has named; it differs while processes are updated. */
     int maxCapacity;
+
+    /** True from a handover until the key changes, for up to {@link #RELEASE_NANOS}. */
+    boolean released;
+
+    long releasedNanos;
 
     Line(KeyFilter resource) {
       this.resource = resource;
@@ -212,6 +220,8 @@ public final class WaitQueues {
     Waiting next = line.waiting.first();
     line.remove(next);
     line.grants.add(new Grant(next.turn, nowNanos, Answer.TAKE_OVER, ended));
+    line.released = true;
+    line.releasedNanos = nowNanos;
     polled.add(line);
     next.caller.answer(new TurnReply(Answer.TAKE_OVER, Optional.of(released), line.hasSuccessor()));
   }
@@ -222,6 +232,7 @@ public final class WaitQueues {
         key,
         line -> {
           changed.add(line);
+          line.released = false;
           Grant first = line.grants.peekFirst();
           if (written && first != null && --first.left == 0) {
             line.grants.removeFirst().ended.accept(true);
@@ -278,17 +289,19 @@ public final class WaitQueues {
       }
       next = following;
     }
-    if (line.impatient > 0 && line.grants.isEmpty()) {
+    // After an unused handover, a caller that tries once must not overtake the holder's deletion.
+    line.released &= nowNanos - line.releasedNanos < RELEASE_NANOS;
+    if (line.impatient > 0 && line.grants.isEmpty() && !line.released) {
       answerImpatient(line);
     }
     // A caller that needs several keys may hold up others while some are free.
     boolean mayHoldUp = !line.waiting.isEmpty() && line.waiting.first().turn.size() > 1;
-    if (line.grants.isEmpty() && !mayHoldUp) {
+    if (line.grants.isEmpty() && !mayHoldUp && !line.released) {
       polled.remove(line);
     } else {
       polled.add(line);
     }
-    if (line.waiting.isEmpty() && line.grants.isEmpty()) {
+    if (line.waiting.isEmpty() && line.grants.isEmpty() && !line.released) {
       lines.remove(line.resource, line);
       empty = lines.isEmpty();
     }
