@@ -125,6 +125,7 @@ shop = frame.assign(country=[f"c{day:02}" for day in frame["day"]], price=frame[
 shop["customer"] = (np.random.default_rng(1).random(len(events)) * np.where(frame["day"] < frame["day"].median(), 1e6, 1.25e6)).astype(int)
 shop.to_parquet(folder / "events-countries", partition_cols=["country"])
 shop.assign(date=[f"2026-03-{day + 1:02}" for day in frame["day"]]).to_parquet(folder / "events-dates", partition_cols=["date"])
+shop.assign(date=20260301 + frame["day"]).to_parquet(folder / "events-digits", partition_cols=["date"])
 # A campaign in a seventh of the time, away from the start, the middle and the end.
 frame.assign(label=np.where((events > 8_000) & (events < 14_000), 4, frame["label"])).to_parquet(target("events-campaign"))
 

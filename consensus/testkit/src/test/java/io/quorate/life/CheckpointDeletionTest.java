@@ -117,6 +117,17 @@ class CheckpointDeletionTest {
   }
 
   @Test
+  void a_deletion_succeeds_while_only_the_saving_node_is_down() {
+    CheckpointId id = save(store("n1"), 1);
+    shop.node("n1").stop();
+    shop.run(5);
+
+    shop.await(store("n2").delete(id));
+
+    assertThat(holdersOf(id)).containsExactly("n1");
+  }
+
+  @Test
   void a_restore_brings_a_deleted_checkpoint_back() {
     CheckpointId id = save(store("n1"), 1);
     byte[] backup = shop.succeed("backup -").output();

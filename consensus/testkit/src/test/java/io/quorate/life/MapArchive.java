@@ -18,6 +18,9 @@ final class MapArchive implements CheckpointArchive {
 
   boolean forbidsDeletions;
 
+  /** The number of coming writes that fail after they have read their shard. */
+  int failingWrites;
+
   /** Runs before each shard is written. */
   Runnable beforeWrite = () -> {};
 
@@ -31,6 +34,9 @@ final class MapArchive implements CheckpointArchive {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     beforeWrite.run();
     source.writeTo(out);
+    if (failingWrites-- > 0) {
+      throw new IOException("503 Slow Down");
+    }
     shards.put(id, out.toByteArray());
   }
 

@@ -3,6 +3,7 @@ package io.quorate.life;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.maintenance.CatalogAccess;
@@ -326,6 +327,61 @@ class SpareHolderTest {
     shop.run(15);
 
     assertThat(shop.await(store("n5").latest()).orElseThrow().id()).isEqualTo(good);
+  }
+
+  @Test
+  void a_restarted_trainer_without_voters_causes_a_refusal_that_names_the_remedy() {
+    CheckpointStore store = store("n4");
+    job.train(TRAINERS, 1);
+    shop.run(5);
+    VOTERS.forEach(node -> shop.node(node).kill());
+    shop.node("n5").kill();
+    shop.node("n5").restart();
+    shop.run(15);
+
+    assertThatThrownBy(() -> shop.await(store.latest()))
+        .hasMessageContainingAll("restarted", "openReadOnly");
+  }
+
+  private void cutOffTrainers() {
+    shop.simulation
+        .network()
+        .partition(
+            VOTERS.stream().map(NodeId::of).toList(), TRAINERS.stream().map(NodeId::of).toList());
+    shop.run(20);
+  }
+
+  @Test
+  void a_deletion_reports_no_success_while_cut_off_trainers_may_use_the_checkpoint() {
+    CheckpointStore trainer = store("n4");
+    trainAndRest(1);
+    CheckpointId id = shop.await(trainer.latest()).orElseThrow().id();
+    String spare = spares().get(0);
+    cutOffTrainers();
+
+    assertThatThrownBy(() -> shop.await(store(spare).delete(id)))
+        .hasCauseInstanceOf(IndeterminateException.class)
+        .hasMessageContaining("[n4, n5] may use it");
+
+    shop.simulation.network().heal();
+    shop.run(20);
+    shop.await(store(spare).delete(id));
+    assertThat(filesOn("n4")).noneMatch(path -> path.contains(id.toString()));
+  }
+
+  @Test
+  void cut_off_trainers_do_not_return_a_checkpoint_that_a_new_holder_has_saved_and_deleted() {
+    CheckpointStore trainer = store("n4");
+    job.train(TRAINERS, 1);
+    shop.await(store("n1").ready());
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[9]));
+    CheckpointId id = shop.await(store("n1").save(5, Map.of(), shards, SaveProgress.NONE)).id();
+    assertThat(shop.await(trainer.latest()).orElseThrow().id()).isEqualTo(id);
+    cutOffTrainers();
+
+    shop.await(store("n1").delete(id));
+
+    assertThatThrownBy(() -> shop.await(trainer.latest())).hasMessageContaining("is deleted");
   }
 
   @Test

@@ -22,7 +22,7 @@ public enum ClosingStage {
   LOCKED_WORK,
   /** Message buses send the messages that they have accepted, and close. */
   PUBLISHES,
-  /** Trainers hand their last checkpoints to a node that stays. */
+  /** Trainers hand their last checkpoints to a node that stays. All stores begin together. */
   HANDOFFS,
   /** The components that were handed over to the cluster. */
   STORES,

@@ -30,7 +30,7 @@ public final class OwnedComponents {
   /** The time for the application's hooks, jobs and deliveries together, in a cluster. */
   public static final long WORK_NANOS = 30_000_000_000L;
 
-  /** The time for a handoff of checkpoints, which ends by itself once it makes no progress. */
+  /** The time for all handoffs of checkpoints, which end by themselves without progress. */
   public static final long HANDOFF_NANOS = 3_600_000_000_000L;
 
   /**
@@ -172,7 +172,14 @@ public final class OwnedComponents {
 
   private Ending begin(Hook hook) {
     boolean work = stageOf(hook).compareTo(ClosingStage.HANDOFFS) <= 0;
-    return new Ending(hook.component(), hook.run(), work, stageOf(hook) == ClosingStage.HANDOFFS);
+    boolean handoff = stageOf(hook) == ClosingStage.HANDOFFS;
+    CompletableFuture<?> ended = hook.run();
+    // Handoffs run side by side, so that their stall limits do not add up.
+    Optional<Hook> other = handoff ? take(ClosingStage.HANDOFFS) : Optional.empty();
+    if (other.isPresent()) {
+      ended = CompletableFuture.allOf(ended, begin(other.get()).ended());
+    }
+    return new Ending(hook.component(), ended, work, handoff);
   }
 
   private synchronized ClosingStage stageOf(Hook hook) {

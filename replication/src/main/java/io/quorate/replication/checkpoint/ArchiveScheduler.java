@@ -447,19 +447,22 @@ final class ArchiveScheduler {
   }
 
   /**
-   * Completes once no upload is left, an upload has failed, or the uploads have stalled. A closing
-   * node waits for this, since its disk may end with its process.
+   * Completes once the uploads that are waiting now have ended, have stalled, or keep failing. A
+   * closing node waits for this, since its disk may end with its process.
    */
   CompletableFuture<Void> drain() {
     CompletableFuture<Void> over = new CompletableFuture<>();
+    waiters.add(new Waiter(new TreeMap<>(waiting), over));
+    settle((key, upload) -> false);
     drain(new TransferStallDetector(scope, DRAIN_STALL_NANOS), archived.transfers().bytes(), over);
     return over;
   }
 
   private void drain(
       TransferStallDetector detector, long firstBytes, CompletableFuture<Void> over) {
-    if (waiting.isEmpty()
-        || failures > 0
+    // Failing uploads may move bytes, and so never stall.
+    if (over.isDone()
+        || failures > MAX_RESUMPTIONS
         || closed
         || scope.isClosed()
         || detector.hasStalled(archived.transfers().bytes() - firstBytes)) {

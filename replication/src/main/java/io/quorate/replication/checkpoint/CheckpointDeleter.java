@@ -47,6 +47,7 @@ record CheckpointDeleter(
             recorded -> store.changeFiles(() -> files.busy().holds(id) ? null : deleteOwn(id)))
         .thenCompose(
             deleted -> archiver.map(its -> its.delete(id)).orElseGet(CompletableFuture::allOf))
+        .thenComposeAsync(deleted -> copies.announceDeletion(id), copies.scope())
         // A full record refuses the deletion, and needs the pruning most.
         .whenCompleteAsync((done, failure) -> record.prune(this::findGone), copies.scope()::finish);
   }

@@ -14,14 +14,14 @@ import java.util.List;
  * 1 byte    version, 1
  * 1 byte    kind: 1 List, 2 Begin, 3 Chunk, 4 Commit, 5 Describe, 6 Fetch, 7 Pin, 8 Unpin,
  *           9 Collect, 10 Delete, 11 IsSpare;
- *           from protocol level 4: 13 Keep, 14 Deletions, 15 Batch
- * varint, text   sequence and origin (not in List, Collect, IsSpare, Deletions and Batch)
+ *           from protocol level 4: 13 Keep, 14 Deletions, 15 Batch, 16 Learn
+ * varint, text   sequence and origin (not in List, Collect, IsSpare, Deletions, Batch and Learn)
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
  * Commit, Delete:   the manifest to the end
  * Pin, Unpin:    text holder
  * Keep:     varint most holders
- * Deletions:     varint known version
+ * Deletions, Learn:   varint known version
  * Batch:    varint count, then each Chunk or Fetch with its varint length
  * </pre>
  *
@@ -76,6 +76,9 @@ sealed interface CheckpointMessage {
   /** Answered by the varint version and the bytes of a newer {@link DeletionRecord}, if any. */
   record Deletions(long knownVersion) implements CheckpointMessage {}
 
+  /** Answered once the receiver knows at least this version of the {@link DeletionRecord}. */
+  record Learn(long version) implements CheckpointMessage {}
+
   /** The chunks or fetches of several small shards. Answered by their joined answers. */
   record Batch(List<CheckpointMessage> parts) implements CheckpointMessage {
     static final int MAX_PARTS = 128;
@@ -126,6 +129,8 @@ sealed interface CheckpointMessage {
             out.varint(keep.maxHolders);
           } else if (message instanceof Deletions deletions) {
             out.int8(14).varint(deletions.knownVersion);
+          } else if (message instanceof Learn learn) {
+            out.int8(16).varint(learn.version);
           } else if (message instanceof Batch batch) {
             out.int8(15).varint(batch.parts.size());
             batch.parts.forEach(part -> out.block(encode(part)));
@@ -146,6 +151,8 @@ sealed interface CheckpointMessage {
             return new Deletions(in.varint());
           } else if (kind == 15) {
             return readBatch(in);
+          } else if (kind == 16) {
+            return new Learn(in.varint());
           }
           CheckpointId id = readId(in);
           return switch (kind) {

@@ -304,6 +304,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     } else if (message instanceof CheckpointMessage.Deletions asked) {
       answer(request, deletions.map(its -> its.answer(asked)).orElseGet(this::opening));
       return;
+    } else if (message instanceof CheckpointMessage.Learn learn) {
+      answer(request, deletions.map(its -> its.answer(learn)).orElseGet(this::opening));
+      return;
     }
     CompletableFuture<?> turn = CompletableFuture.completedFuture(null);
     if (message instanceof CheckpointMessage.Begin begin) {

@@ -148,7 +148,9 @@ public interface CheckpointStore extends Lifecycle {
    * checkpoints of which none is good, or if a newer one than the good one cannot be read now.
    *
    * <p>In a cluster, the call is also refused if it cannot rule out a deletion of its result. That
-   * needs an answer from a majority, or from all nodes that keep the store's checkpoints.
+   * needs an answer from a majority, or from all nodes that keep the store's checkpoints and the
+   * node that saved the result. A node that has restarted since the majority was lost cannot give
+   * that answer, even to itself. {@link #openReadOnly} still reads this node's copies.
    */
   CompletableFuture<Optional<CheckpointInfo>> latest();
 
@@ -178,8 +180,10 @@ public interface CheckpointStore extends Lifecycle {
    *
    * @return fails with {@link RefusedException} while the checkpoint is pinned or in use, or if
    *     unreachable nodes may have all its copies. A cluster needs a majority, and records about
-   *     30,000 deletions that a holder or the archive has missed. After any failure, the call may
-   *     be repeated
+   *     30,000 deletions that a holder or the archive has missed. Fails with {@link
+   *     io.quorate.core.IndeterminateException} if neither the node that saved the checkpoint nor
+   *     all holders but one learn of the recorded deletion. After any failure, the call may be
+   *     repeated
    */
   CompletableFuture<Void> delete(CheckpointId id);
 

@@ -287,10 +287,25 @@ final class Copies implements AutoCloseable {
   }
 
   /** See {@link DeletionRecord#confirm}. */
-  CompletableFuture<Void> confirmDeletions() {
+  CompletableFuture<Void> confirmDeletion(CheckpointId id) {
+    List<NodeId> asked =
+        otherMembers().stream()
+            .filter(node -> keepers().peers().contains(node) || node.equals(id.origin()))
+            .toList();
     return deletions
-        .map(record -> record.confirm(peers, keepers().peers()))
+        .map(record -> record.confirm(peers, asked))
         .orElseGet(CompletableFuture::allOf);
+  }
+
+  /** See {@link DeletionRecord#announce}. */
+  CompletableFuture<Void> announceDeletion(CheckpointId id) {
+    return id.origin().equals(self)
+        ? CompletableFuture.allOf()
+        : deletions.orElseThrow().announce(peers, roles.holdersAmong(otherMembers()), id);
+  }
+
+  private List<NodeId> otherMembers() {
+    return listed().stream().filter(node -> !node.equals(self)).toList();
   }
 
   /** See {@link PeerCheckpointFinder#findGone}. */

@@ -96,6 +96,9 @@ final class DeletionRecord implements AutoCloseable {
 
   private CompletableFuture<Void> lastWrite = CompletableFuture.allOf();
 
+  /** The last answer to {@link CheckpointMessage.Learn}. */
+  private CompletableFuture<Void> learning = CompletableFuture.allOf();
+
   /** The running restores, whose checkpoints may still have tombstones. */
   private int restores;
 
@@ -151,24 +154,31 @@ final class DeletionRecord implements AutoCloseable {
   }
 
   /**
-   * Learns all completed deletions, and removes this node's copies. Either the voters or all of
-   * {@code keepers} must answer, since the keepers include each node that has called {@code
-   * delete}. Distant or absent voters therefore cause no delay.
+   * Learns the completed deletion of a checkpoint, and removes this node's copies. Either the
+   * voters or all of {@code keepers} must answer, so distant or absent voters cause no delay.
+   *
+   * @param keepers includes another holder and the checkpoint's origin, as {@link #announce} needs
    */
   CompletableFuture<Void> confirm(CheckpointPeers peers, List<NodeId> keepers) {
     CompletableFuture<Void> sure = new CompletableFuture<>();
     CompletableFuture<Void> agreed = value.read().thenAcceptAsync(this::learn, scope);
+    CheckpointMessage asked = new CheckpointMessage.Deletions(knownVersion);
     CompletableFuture<Void> told =
-        wasRead ? FutureCombinators.each(keepers, keeper -> ask(peers, keeper)) : agreed;
+        wasRead ? FutureCombinators.each(keepers, keeper -> ask(peers, keeper, asked)) : agreed;
     scope.then(
         agreed.exceptionallyCompose(unread -> told),
         (done, failure) -> {
           if (failure == null) {
             sure.complete(null);
           } else {
-            String problem = "cannot rule out that the newest checkpoint is deleted: that needs";
             sure.completeExceptionally(
-                new RefusedException(problem + " a majority, or all of " + keepers, failure));
+                new RefusedException(
+                    "cannot rule out that the newest checkpoint is deleted: that needs a majority,"
+                        + " or all of "
+                        + keepers
+                        + " if neither they nor this node have restarted since the majority was"
+                        + " lost; restore the majority, or read this node's copy with openReadOnly",
+                    failure));
           }
         });
     scope.then(
@@ -181,9 +191,47 @@ final class DeletionRecord implements AutoCloseable {
     return sure.thenComposeAsync(learned -> purge(), scope);
   }
 
-  private CompletableFuture<Void> ask(CheckpointPeers peers, NodeId keeper) {
+  /**
+   * Completes once no node can {@link #confirm} the deleted {@code id}: its origin knows the
+   * record, or all holders except for one do. Cut-off trainers may not know this node as a holder.
+   *
+   * @param holders the other holders; this node must not be the origin
+   */
+  CompletableFuture<Void> announce(CheckpointPeers peers, List<NodeId> holders, CheckpointId id) {
+    if (holders.size() < 2) {
+      return CompletableFuture.allOf();
+    }
+    CompletableFuture<Void> isFinal = new CompletableFuture<>();
+    List<NodeId> unaware = new ArrayList<>(holders);
+    List<NodeId> open = new ArrayList<>(holders);
+    for (NodeId holder : holders) {
+      scope.then(
+          ask(peers, holder, new CheckpointMessage.Learn(knownVersion)),
+          (done, failure) -> {
+            open.remove(holder);
+            if (failure == null) {
+              unaware.remove(holder);
+            }
+            if (unaware.size() < 2 || (failure == null && holder.equals(id.origin()))) {
+              isFinal.complete(null);
+            } else if (open.isEmpty()) {
+              isFinal.completeExceptionally(
+                  new IndeterminateException(
+                      "the deletion of checkpoint "
+                          + id
+                          + " is recorded, but "
+                          + unaware
+                          + " may use it until they reach a majority; start or remove these nodes",
+                      failure));
+            }
+          });
+    }
+    return isFinal;
+  }
+
+  private CompletableFuture<Void> ask(CheckpointPeers peers, NodeId node, CheckpointMessage asked) {
     return peers
-        .askNewKind(keeper, new CheckpointMessage.Deletions(knownVersion))
+        .askNewKind(node, asked)
         .thenAcceptAsync(
             answer -> {
               if (answer.remaining() > 0) {
@@ -208,6 +256,15 @@ final class DeletionRecord implements AutoCloseable {
         knownVersion > asked.knownVersion()
             ? new ByteWriter().varint(knownVersion).bytes(encode(known)).toByteArray()
             : new byte[0]);
+  }
+
+  /** Answers {@link CheckpointMessage.Learn}. Concurrent requests share a read. */
+  CompletableFuture<byte[]> answer(CheckpointMessage.Learn asked) {
+    learning =
+        (learning.isDone() ? CompletableFuture.allOf() : learning)
+            .thenComposeAsync(
+                done -> knownVersion < asked.version() ? read() : CompletableFuture.allOf(), scope);
+    return learning.thenApply(done -> new byte[0]);
   }
 
   /** Reads the record from the voters, and removes this node's copies. */

@@ -434,7 +434,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                 found.isEmpty()
                     ? CompletableFuture.completedFuture(found)
                     : copies
-                        .confirmDeletions()
+                        .confirmDeletion(found.get().id())
                         .thenCompose(
                             known ->
                                 copies.isDeleted(found.get())

@@ -23,6 +23,7 @@ class CheckpointMessageTest {
     CheckpointId id = new CheckpointId(7, NodeId.of("n"));
 
     assertForm(new CheckpointMessage.Deletions(5), new byte[] {1, 14, 5});
+    assertForm(new CheckpointMessage.Learn(5), new byte[] {1, 16, 5});
     assertForm(
         new CheckpointMessage.Batch(List.of(new CheckpointMessage.Fetch(id, "w", 2, 3))),
         new byte[] {1, 15, 1, 9, 1, 6, 7, 1, 'n', 1, 'w', 2, 3});

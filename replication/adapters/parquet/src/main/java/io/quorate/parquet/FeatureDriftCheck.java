@@ -18,7 +18,8 @@ import java.util.stream.Stream;
  * type, by their order within a block, or by ranges that ascend. Not thread-safe.
  */
 final class FeatureDriftCheck implements RowSample.Check {
-  private static final Pattern DATE = Pattern.compile("\\d{4}-\\d\\d(\\D.*)?");
+  private static final Pattern DATE =
+      Pattern.compile("\\d{4}-\\d\\d(\\D.*)?|(19|20)\\d\\d(0[1-9]|1[0-2])(0[1-9]|[12]\\d|3[01])");
 
   /** In standard deviations. Most features of a growing table drift by less. */
   private static final double MIN_SHIFT = 0.4;

@@ -335,6 +335,7 @@ class PandasTest {
     "countries, flag, true, 128",
     "countries, country, true, 128",
     "dates, date, true, 64",
+    "digits, date, true, 64",
     "dates, at, true, 32",
     "dates, customer, true, 32",
     "dates, user, true, 32"
