@@ -1,16 +1,20 @@
 package io.quorate.consensus.bench;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Loads the sharded store of a real cluster from one thread, and measures the cost of a call. */
 final class ShardedLoad implements AutoCloseable {
@@ -32,6 +36,9 @@ final class ShardedLoad implements AutoCloseable {
    */
   record Turn(double capacity, double messages, double writes, long failures) {}
 
+  private record Totals(Map<Thread, Long> cpuNanos, long calls, long messages, long writes) {}
+
+  private final AtomicLong calls = new AtomicLong();
   private final SplittableRandom random = new SplittableRandom(1);
   private final byte[] value = new byte[100];
   private final ClusterPeer peer;
@@ -47,26 +54,34 @@ final class ShardedLoad implements AutoCloseable {
     this.nodes = nodes;
   }
 
-  Turn run(Workload workload, double seconds) throws InterruptedException, IOException {
+  /** Measures the last three quarters of a turn, during which all callers are busy. */
+  Turn run(Workload workload, double seconds) throws InterruptedException {
     peer.routeByKey(workload.routed);
     Load.Operation call = slot -> workload.writes ? peer.put(key(), value) : peer.read(key());
-    AtomicLong calls = new AtomicLong();
-    long messagesBefore = peer.messages();
-    long writesBefore = writeCalls();
-    Map<Thread, Long> before = cpuNanos();
+    long beganNanos = System.nanoTime();
+    List<Totals> totals = new ArrayList<>();
     Load.Outcome outcome =
-        Load.run(
+        Load.runWhile(
             workload.callersPerNode * nodes,
-            seconds,
+            () -> {
+              double dueSeconds = totals.isEmpty() ? seconds / 4 : seconds;
+              if (System.nanoTime() - beganNanos >= dueSeconds * 1e9) {
+                totals.add(new Totals(cpuNanos(), calls.get(), peer.messages(), writeCalls()));
+              }
+              return totals.size() < 2;
+            },
             slot -> call.apply(slot).thenRun(calls::incrementAndGet));
-    Map<Thread, Long> spent = cpuNanos();
-    spent.replaceAll((thread, after) -> Math.max(0, after - before.getOrDefault(thread, 0L)));
+    Totals before = totals.get(0);
+    Totals after = totals.get(1);
+    Map<Thread, Long> spent = after.cpuNanos;
+    spent.replaceAll(
+        (thread, nanos) -> Math.max(0, nanos - before.cpuNanos.getOrDefault(thread, 0L)));
     long routingNanos = workload.routed ? spent.get(Thread.currentThread()) / nodes : 0;
-    double count = calls.get();
+    double count = after.calls - before.calls;
     return new Turn(
         count * 1e9 / (busiestNanos(spent) + routingNanos),
-        (peer.messages() - messagesBefore) / count,
-        (writeCalls() - writesBefore) / count,
+        (after.messages - before.messages) / count,
+        (after.writes - before.writes) / count,
         outcome.failures());
   }
 
@@ -91,11 +106,15 @@ final class ShardedLoad implements AutoCloseable {
                 thread -> ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.getId())));
   }
 
-  private static long writeCalls() throws IOException {
-    return Files.readAllLines(Path.of("/proc/self/io")).stream()
-        .filter(line -> line.startsWith("syscw: "))
-        .mapToLong(line -> Long.parseLong(line.split(" ")[1]))
-        .sum();
+  private static long writeCalls() {
+    try (Stream<String> lines = Files.lines(Path.of("/proc/self/io"))) {
+      return lines
+          .filter(line -> line.startsWith("syscw: "))
+          .mapToLong(line -> Long.parseLong(line.split(" ")[1]))
+          .sum();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private byte[] key() {
