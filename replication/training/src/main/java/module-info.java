@@ -1,5 +1,5 @@
 /** Distributed training, its data files, and embedding tables. */
-@SuppressWarnings("module") // The module that the qualified export names is built later.
+@SuppressWarnings("module") // The modules that the qualified exports name are built later.
 module io.quorate.training {
   requires transitive io.quorate.replication;
   requires transitive io.quorate.topics;
@@ -10,6 +10,8 @@ module io.quorate.training {
       io.quorate.s3;
   exports io.quorate.replication.parameters;
   exports io.quorate.replication.training;
+  exports io.quorate.replication.training.buffer to
+      io.quorate.pytorch;
 
   provides io.quorate.core.maintenance.StoreProvider with
       io.quorate.replication.parameters.maintenance.TableStoreProvider;

@@ -403,20 +403,25 @@ class JobRecordTest {
   }
 
   @Test
-  void only_a_new_job_that_clips_refuses_weights_that_count_twice() {
+  void a_new_run_that_clips_refuses_weights_that_count_twice_and_a_stored_run_continues() {
     start("a b c");
-    TrainingOptions earlier = options;
+    optimizer = optimizer.clipped(1);
+    open("a b", master -> master.run(1));
+    masterAfter(15);
+    jobs.values().stream().map(TrainingJob::shutdown).toList().forEach(fleet::await);
+
+    // As after an upgrade: the workers of the stored run now report their tied weights.
     repeats = true;
     open("a b", master -> master.run(1));
     model(STEPS);
 
-    optimizer = optimizer.clipped(1);
+    open("a b", master -> master.run(2));
+    assertAllFail("call withStrictLayout()");
+
+    repeats = false;
+    options = TrainingOptions.of(options.job(), "strict", 2, 1);
     open("a b", master -> master.run(2));
     model(STEPS);
-
-    options = TrainingOptions.of("successor", earlier.model(), 2, 1);
-    open("a b");
-    assertAllFail("call withStrictLayout()");
   }
 
   @Test

@@ -65,6 +65,16 @@ final class Autograd {
     }
   }
 
+  /** Puts the gradient of a parameter, or {@code length} zeros if it did not take part. */
+  static void putGradient(NDArray parameter, int length, FloatBuffer all) {
+    try (PtNDArray gradient = JniUtils.getGradient((PtNDArray) parameter)) {
+      all.put(
+          gradient == null
+              ? FloatBuffer.allocate(length)
+              : JniUtils.getByteBuffer(gradient, true).asFloatBuffer());
+    }
+  }
+
   /**
    * Stops PyTorch from optimising scripts on this thread after their first runs, which would change
    * the last bits of results.

@@ -18,6 +18,7 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
@@ -302,6 +303,13 @@ final class NetworkInstance implements AutoCloseable {
     weights.forEach(weight -> Autograd.reset(weight.array));
     Autograd.backward(loss);
     weights.forEach(weight -> Autograd.addGradient(weight.array, sum, weight.from));
+  }
+
+  /** Copies the gradients of {@code loss} from PyTorch's memory to {@code all}. */
+  void putGradients(NDArray loss, FloatBuffer all) {
+    weights.forEach(weight -> Autograd.reset(weight.array));
+    Autograd.backward(loss);
+    weights.forEach(weight -> Autograd.putGradient(weight.array, weight.length, all));
   }
 
   @Override

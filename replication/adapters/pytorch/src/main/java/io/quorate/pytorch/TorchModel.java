@@ -16,10 +16,12 @@ import io.quorate.replication.training.ParameterLayout;
 import io.quorate.replication.training.StepContext;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.Weights;
+import io.quorate.replication.training.buffer.BufferGradient;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.FloatBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -31,6 +33,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
@@ -140,7 +143,7 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * The same model, whose {@link #name} also covers the frozen values, and whose {@link #size}
-   * counts the tied weights of a script once. A new job needs it to clip or group tied weights. If
+   * counts the tied weights of a script once. A new run needs it to clip or group tied weights. If
    * the network has such tensors, a job cannot resume the checkpoints that it wrote without this
    * method.
    */
@@ -317,10 +320,17 @@ public final class TorchModel<B> implements AutoCloseable {
    * lets the master compare the frozen values, even without the strict layout.
    */
   public GradientFunction<B> gradient() {
-    return new GradientFunction<>() {
+    return new BufferGradient<>() {
       @Override
       public Loss compute(float[] parameters, B batch, float[] sum, StepContext context) {
-        return TorchModel.this.compute(parameters, batch, sum, context);
+        return run(
+            parameters, batch, context, (instance, loss) -> instance.addGradients(loss, sum));
+      }
+
+      @Override
+      public Loss put(float[] parameters, B batch, FloatBuffer gradient, StepContext context) {
+        return run(
+            parameters, batch, context, (instance, loss) -> instance.putGradients(loss, gradient));
       }
 
       @Override
@@ -350,7 +360,11 @@ public final class TorchModel<B> implements AutoCloseable {
         objective.of(network, batch, arrays), "the objective returned null instead of a loss");
   }
 
-  private Loss compute(float[] parameters, B batch, float[] sum, StepContext context) {
+  private Loss run(
+      float[] parameters,
+      B batch,
+      StepContext context,
+      BiConsumer<NetworkInstance, NDArray> backward) {
     if (isEmpty(batch)) {
       return Loss.NONE;
     }
@@ -368,7 +382,7 @@ public final class TorchModel<B> implements AutoCloseable {
             if (loss.weight() == 0) {
               return Loss.NONE;
             }
-            instance.addGradients(loss.sum(), sum);
+            backward.accept(instance, loss.sum());
             return new Loss(loss.sum().toType(DataType.FLOAT64, false).getDouble(), loss.weight());
           });
     } finally {

@@ -14,13 +14,17 @@ import ai.djl.nn.norm.BatchNorm;
 import ai.djl.nn.norm.Dropout;
 import ai.djl.training.initializer.ConstantInitializer;
 import io.quorate.replication.training.ParameterLayout;
+import io.quorate.replication.training.StepContext;
 import io.quorate.replication.training.Weights;
+import io.quorate.replication.training.buffer.BufferGradient;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
+import java.nio.FloatBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
@@ -144,6 +148,23 @@ class ModesTest {
           .isEqualTo(same.gradient().frozenDigest())
           .isNotEqualTo(other.gradient().frozenDigest());
       assertThat(model.gradient().repeatsParameters()).isFalse();
+    }
+  }
+
+  @Test
+  void a_gradient_that_is_put_into_a_buffer_equals_the_added_one() throws Exception {
+    try (TorchModel<float[]> model =
+        TorchModel.of(
+            () -> new SequentialBlock().add(Linear.builder().setUnits(3).build()), INPUT, SUM)) {
+      float[] parameters = model.initial(0);
+      float[] gradient = new float[model.size()];
+      Arrays.fill(gradient, Float.NaN);
+      StepContext context = new StepContext(0, 0, 0, 0, 1, () -> false);
+
+      ((BufferGradient<float[]>) model.gradient())
+          .put(parameters, BATCH, FloatBuffer.wrap(gradient), context);
+
+      assertThat(gradient).isEqualTo(Gradients.of(model, parameters, BATCH, 0).sum());
     }
   }
 

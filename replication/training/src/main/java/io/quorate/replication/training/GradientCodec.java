@@ -2,6 +2,7 @@ package io.quorate.replication.training;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.replication.training.codec.BFloat16Codec;
 import io.quorate.replication.training.codec.DenseCodec;
 import io.quorate.replication.training.codec.HalfCodec;
 import io.quorate.replication.training.codec.Int8Codec;
@@ -77,6 +78,16 @@ public interface GradientCodec {
    */
   static GradientCodec fp16() {
     return new HalfCodec();
+  }
+
+  /**
+   * The range of a float with 8 significant bits (bfloat16), without feedback: 2 bytes for each
+   * parameter. The sums that workers exchange are rounded too, which halves the traffic of a step.
+   *
+   * @since 0.4.0
+   */
+  static GradientCodec bf16() {
+    return new BFloat16Codec();
   }
 
   /**

@@ -44,7 +44,7 @@ public interface GradientFunction<B> {
   }
 
   /**
-   * Returns whether the parameters contain a tensor twice. A new job then refuses clipping and
+   * Returns whether the parameters contain a tensor twice. A new run then refuses clipping and
    * groups of parameters. A function that wraps another should forward the call.
    *
    * @since 0.4.0

@@ -17,6 +17,7 @@ import java.util.function.DoubleFunction;
  *
  * <p>Called by one thread of the master at a time, which is not its event loop. What it throws,
  * like parameters that are NaN or infinite afterwards, ends the job; what checkpoints hold is kept.
+ * Workers with a replica of a large model apply the built-in optimizers too, but never a user's.
  *
  * <p>Every 32 steps, the built-in optimizers set subnormal moments to zero, because processors are
  * slow with them. Without gradients, a first moment becomes zero below 2<sup>-100</sup>, and so

@@ -11,8 +11,9 @@ import java.util.Optional;
  * @param loss over the examples that counted
  * @param droppedShards whose results came too late to count
  * @param durationNanos from the step's begin to its result
- * @param bytesUp payload of the results, as encoded, those of copies not among them
- * @param bytesDown payload of parameters and residuals, to all workers
+ * @param bytesUp payload of the results, as encoded, those of copies not among them; only the sum
+ *     if the workers have added them
+ * @param bytesDown payload of parameters, residuals and optimizer state, to all workers
  * @param workers that are taking part
  * @param slowest the worker whose work was duplicated, or else the worker that delivered the last
  *     result that counted

@@ -10,7 +10,7 @@ import java.time.Duration;
  * @param job 1 to 40 of the characters {@code a-z A-Z 0-9 . _ -}
  * @param model name and version of the gradient function and data; workers with another are refused
  * @param shards logical shards, fixed for the whole job: results depend on their number and on
- *     nothing about the workers; one for each worker is fastest, since each shard sends a whole gradient; 1 to 4,096
+ *     nothing about the workers; equally many for each worker are fastest; 1 to 4,096
  * @param seed decides all chance; any number
  * @param sync when a step is over
  * @param codec how gradients travel

@@ -11,7 +11,8 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>Needs memory for the parameters, and for each lane for a gradient and an encoded result; with
  * local steps for two vectors more, and with a stateful codec for a residual of each of its shards.
- * If the workers add the gradients, it also holds the results of its shards until the step ends.
+ * If the workers add the gradients, it also holds the sums of its shards and the optimizer's state,
+ * as far as the node's memory budget allows.
  */
 public final class TrainingWorker implements Lifecycle {
   private final WorkerDriver driver;

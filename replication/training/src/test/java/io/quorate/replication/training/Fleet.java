@@ -12,7 +12,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 
 /**
  * A simulated job of any size, whose gradients depend on the model and on the order of additions.
@@ -39,8 +41,10 @@ final class Fleet implements AutoCloseable, TrainingListener {
   final List<SimNode<TrainingWorker>> workers = new ArrayList<>();
   final List<StepStats> steps = new ArrayList<>();
   final List<String> events = new ArrayList<>();
+  final List<TrainingMaster> masters = new ArrayList<>();
   Optimizer optimizer = Optimizer.momentum(0.01, 0.9);
   Function<StepContext, Duration> computing = context -> Duration.ZERO;
+  GradientFunction<Integer> function = this::gradient;
   float magnitude = 1;
   int lanes = 1;
   long budgetBytes = Long.MAX_VALUE;
@@ -48,6 +52,12 @@ final class Fleet implements AutoCloseable, TrainingListener {
 
   /** The distance between the entries of a gradient that are not 0. */
   int stride = 1;
+
+  /** Wraps the environment of each worker that starts from now on. */
+  UnaryOperator<Environment> watching = node -> node;
+
+  /** Sees the parameters before each gradient. */
+  BiConsumer<StepContext, float[]> onModel = (context, model) -> {};
 
   CheckpointStore store;
   private Environment environment;
@@ -73,7 +83,7 @@ final class Fleet implements AutoCloseable, TrainingListener {
             environment -> {
               MemoryBudget.limit(environment, budgetBytes);
               environment.transport().setPeer(MASTER, SimNode.addressOf(MASTER));
-              return TrainingWorker.builder(environment, options, this::gradient, SHARDS)
+              return TrainingWorker.builder(watching.apply(environment), options, function, SHARDS)
                   .parameters(parameters)
                   .parallelism(lanes)
                   .master(MASTER)
@@ -85,6 +95,7 @@ final class Fleet implements AutoCloseable, TrainingListener {
 
   private Loss gradient(float[] model, Integer shard, float[] sum, StepContext context) {
     computations++;
+    onModel.accept(context, model);
     Duration duration = computing.apply(context);
     if (!duration.isZero()) {
       sim.takeTime(duration);
@@ -125,7 +136,8 @@ final class Fleet implements AutoCloseable, TrainingListener {
   }
 
   String digest(MasterBuilder builder) {
-    return await(builder.open().report()).digest();
+    masters.add(builder.open());
+    return await(masters.get(masters.size() - 1).report()).digest();
   }
 
   void runSteps(int count) {

@@ -19,6 +19,8 @@ public final class ReductionCampaign {
       NetworkOptions.lan().withLatency(Duration.ofNanos(10_000), Duration.ofNanos(10_000));
 
   private static final int STEPS = 10;
+  static final List<GradientCodec> CODECS =
+      List.of(GradientCodec.dense(), GradientCodec.bf16(), GradientCodec.fp16());
 
   private ReductionCampaign() {}
 
@@ -26,8 +28,7 @@ public final class ReductionCampaign {
   public static void run(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
     TrainingOptions options =
-        Fleet.job(3 + random.nextInt(8))
-            .withCodec(seed % 3 == 2 ? GradientCodec.fp16() : GradientCodec.dense());
+        Fleet.job(3 + random.nextInt(8)).withCodec(CODECS.get((int) (seed % CODECS.size())));
     float magnitude = random.nextBoolean() ? 1 : 1e6f;
     String expected;
     List<Loss> losses;
@@ -42,7 +43,7 @@ public final class ReductionCampaign {
       fleet.computing = context -> Duration.ofMillis(random.nextInt(20) == 0 ? 200 : 5);
       TrainingMaster master = fleet.master(STEPS).open();
       fleet.runSteps(3);
-      long sum = (long) Float.BYTES * PARAMETERS;
+      long sum = sumBytes(options);
       assertThat(fleet.steps.get(2).bytesUp())
           .as("bytes to the master, seed %d", seed)
           .isEqualTo(sum);
@@ -70,6 +71,11 @@ public final class ReductionCampaign {
             .isEqualTo(sum);
       }
     }
+  }
+
+  /** The bytes that reach the master in a step among the workers. */
+  static long sumBytes(TrainingOptions options) {
+    return (options.codec().equals(GradientCodec.bf16()) ? 2L : 4L) * PARAMETERS;
   }
 
   private static Fleet fleet(long seed, TrainingOptions options, int workers, float magnitude) {

@@ -20,59 +20,65 @@ class ReductionMutantsTest {
   private static final String PACKAGE = "io.quorate.replication.training.";
 
   static List<Mutant> mutants() {
-    return bugs().toList();
+    return Stream.concat(bugs(), bugsOfPhases()).toList();
   }
 
   static Stream<Mutant> bugs() {
     return Stream.of(
         bug(
-            "an owner adds its own shards first",
-            "node.AllReducePeerService",
-            "parts.add(\n",
-            "parts.add(holder.equals(sender.self()) ? 0 : shard,\n",
+            "the workers add in another order than the master",
+            "node.WorkerReplica",
+            "new Sums(round, task.chained())",
+            "new Sums(round, true)",
             "bits of the model"),
         bug(
-            "a segment is relayed before it has arrived",
-            "node.SharedModel",
-            "CompletableFuture.anyOf(relayed(from), arrived)",
-            "CompletableFuture.completedFuture(null)",
+            "a worker's own sums are not rounded to bf16",
+            "core.ShardSumTree",
+            "BFloat16Codec.round(sum[i]) + BFloat16Codec.round(sibling[i])",
+            "sum[i] + sibling[i]",
             "bits of the model"),
-        bug(
-            "a held result shares the array of the next",
-            "node.WorkerLane",
-            "result::copy",
-            "() -> result",
-            "bits of the model"),
-        bug(
-            "the results of a lost worker still count",
-            "core.LockStepScheduler",
-            "assignments.reopen(worker);",
-            "",
-            "the master failed"),
         bug(
             "the sum is used before its last segment",
-            "node.GradientSumFetch",
-            "--missing == 0",
-            "--missing == 1",
-            "bits of the model"),
-        bug(
-            "a segment has the scales of the first blocks",
-            "codec.HalfCodec",
-            "2 * entries + from / BLOCK",
-            "2 * entries",
-            "bits of the model"),
-        bug(
-            "the segments of a failed gathering stay in the sum",
-            "core.LockStepScheduler",
-            "reduction++; assignments.recall(nowNanos);",
-            "assignments.recall(nowNanos);",
+            "node.SumExchange",
+            "summed.nextClearBit(0) == segments",
+            "summed.nextClearBit(0) >= segments - 1 && parts.isEmpty() || summed.nextClearBit(0) =="
+                + " segments",
             "bits of the model"),
         bug(
             "the master does not take over from workers that are parted",
-            "core.LockStepScheduler",
-            "stopGather(); phase = Phase.SENDING;",
-            "if (phase == Phase.GATHERING) { return; } phase = Phase.SENDING;",
+            "core.ExchangeBackoff",
+            "return pauseSteps < 0;",
+            "return true;",
             "not within"));
+  }
+
+  /** One bug for each phase of a step. */
+  static Stream<Mutant> bugsOfPhases() {
+    return Stream.of(
+        bug(
+            "the shard of a worker that is lost in its gradient stays assigned",
+            "core.LockStepScheduler",
+            "boolean owned = assignments.abandon(worker);",
+            "boolean owned = false;",
+            "not within"),
+        bug(
+            "an exchange counts although a member has frozen in it",
+            "core.LockStepScheduler",
+            "failRound(SLOW, nowNanos);",
+            "gathered(new MasterCore.Gathered(reduction, nowNanos));",
+            "bits of the model"),
+        bug(
+            "a worker that has missed a commit keeps its parameters",
+            "node.SharedModel",
+            "this.version == version",
+            "(this.version == version || (slots.length > 0 && this.version < version))",
+            "bits of the model"),
+        bug(
+            "a state counts although its fetch has failed",
+            "node.MasterLink",
+            "fetch(version, 1 + slot, slots[slot])",
+            "fetch(version + 1, 1 + slot, slots[slot]).exceptionally(failure -> room)",
+            "bits of the model"));
   }
 
   private static Mutant bug(
@@ -80,15 +86,21 @@ class ReductionMutantsTest {
     return new Mutant(name, PACKAGE + type, original, replacement, check);
   }
 
-  private static Optional<String> complaint(Mutant mutant, int seeds) {
+  private static Optional<String> complaint(Mutant mutant, Class<?> campaign, int seeds) {
     return new MutantLab(mutant, Path.of("src/main/java"), PACKAGE)
-        .firstFailureOf(ReductionCampaign.class, "run", seeds);
+        .firstFailureOf(campaign, "run", seeds);
   }
 
   @ParameterizedTest
   @MethodSource("bugs")
   void a_known_bug_is_caught(Mutant bug) {
-    assertThat(complaint(bug, 40)).isPresent();
+    assertThat(complaint(bug, ReductionCampaign.class, 40)).isPresent();
+  }
+
+  @ParameterizedTest
+  @MethodSource("bugsOfPhases")
+  void a_known_bug_of_a_phase_is_caught(Mutant bug) {
+    assertThat(complaint(bug, StepPhaseCampaign.class, StepPhaseCampaign.CASES)).isPresent();
   }
 
   @Test
@@ -101,6 +113,7 @@ class ReductionMutantsTest {
                     "final class AllReduceMembership",
                     "final class AllReduceMembership",
                     ""),
+                ReductionCampaign.class,
                 Scale.of(1, 5)))
         .isEmpty();
   }

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The workers add the gradients, and pass the parameters on. */
+/** The workers add the gradients, and each applies the sum. */
 class ReductionTest {
   private static final long MODEL_BYTES = 4L * ReductionCampaign.PARAMETERS;
   private static final long GIGABIT = 1_000_000_000;
@@ -54,7 +54,7 @@ class ReductionTest {
   @Tag("campaign")
   @ParameterizedTest
   @MethodSource("workerCounts")
-  void a_step_costs_the_master_two_models_and_takes_about_as_long_as_a_ring(int workers) {
+  void a_step_costs_the_master_one_model_and_takes_about_as_long_as_a_ring(int workers) {
     assertCost(workers, 1.3);
   }
 
@@ -63,7 +63,7 @@ class ReductionTest {
     Cost cost = cost(workers, parameters, builder -> builder);
     System.out.println(workers + " workers, " + parameters + " parameters: " + cost);
 
-    assertThat(cost.traffic()).isBetween(2.0, 2.2);
+    assertThat(cost.traffic()).isBetween(1.0, 1.2);
     assertThat(cost.time()).isBetween(1.0, maxRings);
   }
 
@@ -88,6 +88,13 @@ class ReductionTest {
   }
 
   @Tag("campaign")
+  @Test
+  void workers_that_die_or_freeze_in_any_phase_of_a_step_change_no_bit() {
+    int cases = StepPhaseCampaign.CASES;
+    Scale.seeds(0, cases, 20 * cases).forEach(seed -> Scale.run(seed, StepPhaseCampaign::run));
+  }
+
+  @Tag("campaign")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void a_busy_link_slows_the_job_and_loses_no_worker(boolean amongWorkers) {
@@ -100,7 +107,7 @@ class ReductionTest {
       (amongWorkers ? builder : builder.reduceOnMaster()).open();
       fleet.runSteps(4);
 
-      double linkNanos = 2 * (amongWorkers ? 1 : 16) * 32e9 * parameters / bits;
+      double linkNanos = (amongWorkers ? 1 : 2 * 16) * 32e9 * parameters / bits;
       assertThat((double) fleet.steps.get(3).durationNanos()).isLessThan(linkNanos / 0.7);
       assertThat(fleet.events).isEmpty();
     }
@@ -143,43 +150,43 @@ class ReductionTest {
   }
 
   @Test
-  void a_firewall_makes_the_workers_deliver_their_held_results() {
+  void a_firewall_moves_the_step_to_the_master_after_one_more_attempt() {
     try (Fleet fleet = holding(Long.MAX_VALUE)) {
       runUntilAllAreBegun(fleet);
       fleet.sim.network().block(fleet.workers.get(0).id(), fleet.workers.get(1).id());
       fleet.runSteps(1);
 
       assertThat(fleet.steps.get(2).bytesUp()).isGreaterThanOrEqualTo(9 * MODEL_BYTES);
-      assertThat(fleet.computations).isEqualTo(9);
+      assertThat(fleet.computations).isEqualTo(3 * 9);
     }
   }
 
   @Test
-  void a_leaving_worker_delivers_its_held_results() {
+  void only_the_shards_of_a_leaving_worker_are_computed_again() {
     try (Fleet fleet = holding(Long.MAX_VALUE)) {
       runUntilAllAreBegun(fleet);
-      fleet.sim.run(Duration.ofMillis(150));
       CompletableFuture<Void> left = fleet.workers.get(0).service().shutdown();
       fleet.runSteps(1);
 
-      assertThat(fleet.computations).isEqualTo(9);
+      assertThat(fleet.computations).isEqualTo(9 + 3);
       fleet.await(left);
       assertThat(fleet.events).containsExactly("gone");
     }
   }
 
   @Test
-  void held_results_stay_within_the_budget_and_are_not_computed_again() {
-    // Three vectors for computing, and room for one of three results.
-    try (Fleet fleet = holding(9 * MODEL_BYTES / 2)) {
+  void workers_without_room_for_their_sums_stay_within_the_budget_and_deliver_each_result() {
+    // Three vectors for computing, and no room for a second gradient.
+    try (Fleet fleet = holding(7 * MODEL_BYTES / 2)) {
       MemoryBudget budget = MemoryBudget.of(fleet.workers.get(0).environment());
       long[] most = {0};
       fleet.sim.every(Duration.ofMillis(20), () -> most[0] = Math.max(most[0], budget.usedBytes()));
-      fleet.runSteps(10);
+      fleet.computations = 0;
+      fleet.runSteps(4);
 
-      assertThat(most[0]).isBetween(MODEL_BYTES, 3 * MODEL_BYTES / 2);
-      assertThat(fleet.computations)
-          .isEqualTo(9 * 12 + fleet.steps.stream().mapToInt(StepStats::copiesStarted).sum());
+      assertThat(most[0]).isLessThan(MODEL_BYTES / 2);
+      assertThat(fleet.steps).allMatch(step -> step.bytesUp() >= 9 * MODEL_BYTES);
+      assertThat(fleet.computations).isLessThan(9 * 5);
     }
   }
 

@@ -7,10 +7,12 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.Transport;
+import io.quorate.replication.training.core.TrainingMessage;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.function.Consumer;
 
 /** Counts the bytes of all requests and answers that a node sends or receives. */
 final class Traffic {
@@ -18,6 +20,9 @@ final class Traffic {
   private static final int FRAME_BYTES = 40;
 
   private long bytes;
+
+  /** Sees each request of the job that the node sends or receives. */
+  Consumer<TrainingMessage> onRequest = message -> {};
 
   private interface Around {
     Object call(Method method, Object[] arguments) throws ReflectiveOperationException;
@@ -55,7 +60,7 @@ final class Traffic {
                 ? endpoint
                     .request(
                         (NodeId) arguments[0],
-                        count((byte[]) arguments[1]),
+                        watch((byte[]) arguments[1]),
                         (Duration) arguments[2])
                     .thenApply(this::count)
                 : method.invoke(endpoint, arguments));
@@ -71,7 +76,7 @@ final class Traffic {
   }
 
   private Request counted(Request request) {
-    count(request.payload());
+    watch(request.payload());
     return proxy(
         Request.class,
         (method, arguments) -> {
@@ -80,6 +85,11 @@ final class Traffic {
           }
           return method.invoke(request, arguments);
         });
+  }
+
+  private byte[] watch(byte[] request) {
+    onRequest.accept(TrainingMessage.decode(request));
+    return count(request);
   }
 
   private byte[] count(byte[] payload) {

@@ -59,14 +59,6 @@ public record HalfCodec() implements GradientCodec {
     in.expectEnd();
   }
 
-  /** Appends the encoding of {@code count} of all entries, from the start of a block on. */
-  public static void cut(ByteReader all, int entries, int from, int count, ByteWriter out) {
-    out.bytes(all.array(), all.position() + 2 * from, 2 * count);
-    if (all.remaining() > 2 * entries) {
-      out.bytes(all.array(), all.position() + 2 * entries + from / BLOCK, blocks(count));
-    }
-  }
-
   private static int blocks(int entries) {
     return (entries + BLOCK - 1) / BLOCK;
   }

@@ -9,7 +9,7 @@ import java.nio.FloatBuffer;
 /** A range of an array; not a copy. */
 public record ByteArraySlice(byte[] array, int from, int length) {
   /** All of {@code array}. */
-  static ByteArraySlice of(byte[] array) {
+  public static ByteArraySlice of(byte[] array) {
     return new ByteArraySlice(array, 0, array.length);
   }
 
@@ -44,7 +44,7 @@ public record ByteArraySlice(byte[] array, int from, int length) {
   }
 
   /** Fills this range with floats of {@code vector}, from {@code at} on. */
-  void fromFloats(float[] vector, int at, ByteOrder order) {
+  public void fromFloats(float[] vector, int at, ByteOrder order) {
     if (order == ByteOrder.BIG_ENDIAN) {
       FloatVectorKernels.write(vector, at, at + floats(), array, from);
     } else {

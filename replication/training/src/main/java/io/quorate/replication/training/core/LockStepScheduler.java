@@ -2,25 +2,29 @@ package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
 import io.quorate.replication.training.GradientCodec;
+import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.core.TrainingMessage.Task;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * Schedules training in lock step: full sync, backup workers and local steps. All shards take the
  * same step, and the next step begins when that step has ended.
  *
- * <p>The gradients of a step are added in the order of their shards, in one of two places. On the
- * master, each result goes to the reducer as soon as the results of all earlier shards have
- * arrived. Among the workers, the results stay where they were computed, and the master gathers
- * their sum once all are ready. If the reduction among the workers fails or is too slow, the master
- * recalls the held results and adds them itself. It does so if a holder leaves or exceeds its
- * memory budget, if a second holder is lost in one step, or if the rest of the sum would take
- * longer than the transfer of all results. A recall assigns the shard to its holder again.
+ * <p>The gradients of a step are added in the order of a {@link ShardSumTree}, in one of two
+ * places. On the master, each result goes to the reducer as soon as the results of all earlier
+ * shards have arrived. Among the workers, each adds its own results, and those that have any
+ * exchange their sums once all are ready. No state changes before all of them and the master have
+ * the total. If the exchange fails, the step is repeated in a new round; see {@link
+ * ExchangeBackoff}.
  */
 final class LockStepScheduler extends TrainingStepScheduler {
   /** The first steps may begin before enough workers have joined for an all-reduce. */
@@ -29,9 +33,12 @@ final class LockStepScheduler extends TrainingStepScheduler {
   /** Results of this size in all may always wait, however few lanes there are. */
   private static final long MIN_WAITING_BYTES = 64 << 20;
 
+  /** With chained sums, a worker holds the gradient of each of its shards until the step ends. */
+  private static final int MAX_CHAINED_SHARDS = 8;
+
   private static final String SLOW =
-      "the sum is slower than the results would be; check the links between workers, and for"
-          + " workers that pause";
+      "the exchange is slower than a step through the master; check the links between workers, and"
+          + " for workers that pause";
 
   private enum Phase {
     /** No work of this step has been assigned. */
@@ -40,7 +47,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
     SENDING,
     /** Workers compute, and hold their results. */
     HOLDING,
-    /** All results are held, and their sum is on its way. */
+    /** All results are held, and the workers exchange their sums. */
     GATHERING,
     /** The optimizer may be changing the arrays of the state. */
     REDUCING
@@ -56,7 +63,15 @@ final class LockStepScheduler extends TrainingStepScheduler {
   private long savedStep;
 
   /** The number of the present reduction, which distinguishes it from cancelled reductions. */
-  private long reduction;
+  private long reduction = 1;
+
+  private final ExchangeBackoff backoff = new ExchangeBackoff();
+
+  /** The members of the last exchange. */
+  private Set<NodeId> replicas = Set.of();
+
+  /** True if a worker has fetched the optimizer's state in this round. */
+  private boolean fetchedSlots;
 
   /** The results that the reducer has not returned yet. */
   private int accumulating;
@@ -66,8 +81,11 @@ final class LockStepScheduler extends TrainingStepScheduler {
   /** The consecutive steps in which lanes were idle because the master had no room. */
   private long limitedSteps;
 
-  /** True if a worker was lost with held results of this step. */
-  private boolean lostHolder;
+  /** The workers that were lost with held results of this round. */
+  private int lostHolders;
+
+  /** The time of this step's abandoned rounds, which are few and do not count for its time-out. */
+  private long abandonedNanos;
 
   /** The job is to end early. */
   private boolean finishing;
@@ -98,9 +116,11 @@ final class LockStepScheduler extends TrainingStepScheduler {
     if (phase == Phase.GATHERING || phase == Phase.REDUCING || isOver()) {
       return Optional.empty();
     }
+    if (phase == Phase.HOLDING && !peers.replicates(worker)) {
+      repeat("worker " + worker + " runs an earlier release", nowNanos);
+    }
     if (phase == Phase.NEW) {
-      boolean holds =
-          choice.begin(workers, lanes, isMasterFull()) && peers.suffice() && peers.areAll(workers);
+      boolean holds = backoff.begin(nowNanos) && divide(nowNanos);
       phase = holds ? Phase.HOLDING : Phase.SENDING;
       limitedSteps = !holds && isMasterFull() ? limitedSteps + 1 : 0;
       if (limitedSteps == STEPS_BEFORE_WARNING) {
@@ -108,7 +128,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
       }
     }
     boolean exact = isResidualExact();
-    if ((phase == Phase.HOLDING || exact) && !peers.contains(worker)) {
+    if (exact && !peers.contains(worker)) {
       return Optional.empty();
     }
     int fairShare = (options.shards() + available - 1) / Math.max(1, available);
@@ -119,10 +139,31 @@ final class LockStepScheduler extends TrainingStepScheduler {
         .map(
             given -> {
               given.slow().ifPresent(tally::copyStarted);
-              choice.times().assigned(new Place(worker, lane), nowNanos);
-              int roster = phase == Phase.HOLDING ? peers.roster().number() : 0;
-              return new Task(given.work(), state.step(), checkpoint, exact, roster);
+              long round = phase == Phase.HOLDING ? reduction : 0;
+              boolean chained = round > 0 && settings.order().chained();
+              return new Task(given.work(), state.step(), checkpoint, exact, round, chained);
             });
+  }
+
+  /** Divides the shards for a round among the workers; returns false if there can be none. */
+  private boolean divide(long nowNanos) {
+    List<NodeId> owners =
+        peers.active().stream()
+            .filter(worker -> suspensions.admits(worker, workers))
+            .sorted(Comparator.comparing(worker -> !replicas.contains(worker)))
+            .limit(options.shards())
+            .toList();
+    boolean possible =
+        settings.amongWorkers()
+            && peers.active().stream().allMatch(peers::replicates)
+            && !(settings.order().chained()
+                && options.shards() > MAX_CHAINED_SHARDS * owners.size());
+    if (possible) {
+      assignments.divide(owners, replicas, nowNanos);
+      // An overtaken replica must fetch the state again, so a shorter delay is cheaper than a copy.
+      assignments.postponeCopies(backoff.exchangeNanos());
+    }
+    return possible;
   }
 
   /** Returns whether some lanes would be idle if the master added the results. */
@@ -181,12 +222,24 @@ final class LockStepScheduler extends TrainingStepScheduler {
 
   @Override
   Optional<float[]> vector(long version, int vector) {
-    if (version != state.step() || vector > state.residuals().length || phase == Phase.REDUCING) {
+    if (version != state.step() || phase == Phase.REDUCING) {
       return Optional.empty();
+    } else if (vector == 0) {
+      return Optional.of(state.parameters());
     }
-    return vector == 0
-        ? Optional.of(state.parameters())
-        : anchors.flatMap(known -> known.residual(vector - 1, version));
+    return stateful
+        ? anchors
+            .filter(any -> vector <= options.shards())
+            .flatMap(known -> known.residual(vector - 1, version))
+        : Arrays.stream(state.slots()).skip(vector - 1L).findFirst();
+  }
+
+  /** Excuses the time of a fetch, or a worker without the state would be overtaken in each step. */
+  void fetched(TrainingMessage.Fetch fetch) {
+    if (phase == Phase.HOLDING) {
+      fetchedSlots |= fetch.vector() > 0;
+      assignments.postponeCopies(backoff.exchangeNanos() * fetch.count() / parameters());
+    }
   }
 
   @Override
@@ -199,62 +252,68 @@ final class LockStepScheduler extends TrainingStepScheduler {
         effects.add(new MasterCore.Accumulate(reduction, next, isResidualExact()));
       }
       if (last) {
+        backoff.deliveredToMaster(nowNanos);
         reduce();
       }
     }
   }
 
-  /** Records a result that stays at its worker; returns false if it must not stay there. */
-  boolean hold(Work work, ShardResult result, long nowNanos) {
-    if (!isNow(work) || !assignments.isKnown(work)) {
-      return false;
+  /** Records a result that stays at {@code worker}; returns whether it counts. */
+  boolean hold(NodeId worker, PeerMessage.Ready ready, long nowNanos) {
+    Work work = ready.work();
+    Loss loss = new Loss(ready.lossSum(), ready.weight());
+    boolean counts =
+        phase == Phase.HOLDING
+            && ready.round() == reduction
+            && peers.replicates(worker)
+            && isNow(work)
+            && assignments.isKnown(work)
+            && counts(work, ShardResult.header(work.shard(), worker, loss, ready.crc()), nowNanos);
+    if (counts && assignments.done() == options.shards()) {
+      phase = Phase.GATHERING;
+      backoff.exchange(nowNanos, fetchedSlots);
+      replicas = new TreeSet<>(assignments.holders());
+      effects.add(
+          new MasterCore.Gather(
+              new PeerMessage.Roster(
+                  new PeerMessage.Round(term, state.step(), reduction),
+                  replicas.stream().map(peers::member).toList(),
+                  settings.order().segmentLength(parameters(), assignments.holders()))));
     }
-    choice.times().computed(new Place(result.worker(), work.lane()), nowNanos);
-    if (phase == Phase.SENDING && assignments.isWanted(result.worker(), work)) {
-      assignments.recall(result.worker(), work, nowNanos);
-    }
-    if (phase != Phase.HOLDING) {
-      return false;
-    }
-    if (counts(work, result, nowNanos)) {
-      if (!choice.pays(workers, lanes)
-          && !isMasterFull()
-          && assignments.done() < options.shards()) {
-        recall(nowNanos);
-      } else {
-        gatherIfReady(nowNanos);
-      }
-    }
-    return true;
+    return counts;
   }
 
   /** A worker begins to send the result of {@code work}, even if it was asked to hold it. */
   void beginDelivery(NodeId worker, Work work, long nowNanos) {
-    if (isWanted(worker, work)) {
-      choice.times().computed(new Place(worker, work.lane()), nowNanos);
-      if (phase == Phase.HOLDING) {
-        fallBack("worker " + worker + " has no memory for its results; raise its heap", nowNanos);
-      }
+    if (phase == Phase.HOLDING && isWanted(worker, work)) {
+      String reason = "worker " + worker + " has no memory for its results; raise its heap";
+      backOff(reason, true);
+      repeat(reason, nowNanos);
     }
   }
 
-  /** Continues the step on the master, to which the workers deliver their held results. */
-  private void recall(long nowNanos) {
-    stopGather();
-    phase = Phase.SENDING;
-    // The segments that have arrived must not stay in the sum.
-    reduction++;
-    assignments.recall(nowNanos);
+  private void backOff(String reason, boolean lasting) {
+    int steps = backoff.failed(lasting);
+    if (steps > 0) {
+      effects.add(new MasterCore.Centralized(reason, steps));
+    }
   }
 
-  /** Recalls the results, and leaves the next steps to the master too. */
-  private void fallBack(String reason, long nowNanos) {
-    recall(nowNanos);
-    effects.add(new MasterCore.Centralized(reason, choice.failed(nowNanos - tally.beganNanos())));
+  /** Takes the step again. The exchange overwrites the held results, so none is kept. */
+  private void repeat(String reason, long nowNanos) {
+    repetition = "; it is repeated because " + reason;
+    abandonedNanos = nowNanos - tally.beganNanos();
+    assignments.reopenAll();
+    beginRound();
   }
 
-  private boolean isHeld() {
-    return phase == Phase.HOLDING || phase == Phase.GATHERING;
+  private void failRound(String reason, long nowNanos) {
+    backOff(reason, false);
+    repeat(reason, nowNanos);
+  }
+
+  boolean isExchanging() {
+    return phase == Phase.GATHERING && !isOver();
   }
 
   private boolean counts(Work work, ShardResult result, long nowNanos) {
@@ -270,36 +329,20 @@ final class LockStepScheduler extends TrainingStepScheduler {
     return false;
   }
 
-  private void gatherIfReady(long nowNanos) {
-    if (assignments.done() == options.shards()) {
-      choice.beginGathering(nowNanos);
-      phase = Phase.GATHERING;
-      PeerMessage.Roster roster = peers.roster();
-      Map<NodeId, Integer> indexes = new TreeMap<>();
-      roster.members().forEach(member -> indexes.put(member.id(), indexes.size()));
-      List<Integer> holders = assignments.holders().stream().map(indexes::get).toList();
-      effects.add(new MasterCore.Gather(++reduction, state.step(), roster, holders));
-    }
-  }
-
-  void transferred(MasterCore.Transferred segment) {
-    if (segment.number() == reduction) {
-      choice.gathered(segment.bytes());
-    }
-  }
-
   void gathered(MasterCore.Gathered sum) {
-    if (phase == Phase.GATHERING && sum.number() == reduction && !isOver()) {
-      choice.succeeded();
+    if (isExchanging() && sum.number() == reduction) {
+      if (!backoff.exchanged(sum.nowNanos())) {
+        backOff(SLOW, false);
+      }
       assignments.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
-      tally.gathered((long) Float.BYTES * parameters());
+      tally.gathered((long) settings.order().entryBytes() * parameters());
       reduce();
     }
   }
 
   void gatherFailed(MasterCore.GatherFailed failed) {
-    if (phase == Phase.GATHERING && failed.number() == reduction && !isOver()) {
-      fallBack(failed.reason(), failed.nowNanos());
+    if (isExchanging() && failed.number() == reduction) {
+      failRound(failed.reason(), failed.nowNanos());
     }
   }
 
@@ -415,18 +458,19 @@ final class LockStepScheduler extends TrainingStepScheduler {
   }
 
   private void beginStep(long nowNanos) {
-    stopGather();
-    phase = Phase.NEW;
-    lostHolder = false;
-    reduction++;
+    beginRound();
+    abandonedNanos = 0;
     tally = new StepTally(nowNanos);
   }
 
-  private void stopGather() {
+  private void beginRound() {
     if (phase == Phase.GATHERING) {
-      phase = Phase.HOLDING;
       effects.add(new MasterCore.StopGather());
     }
+    phase = Phase.NEW;
+    lostHolders = 0;
+    fetchedSlots = false;
+    reduction++;
   }
 
   /** Repeats the step, since a bad result cannot be subtracted from the sum. */
@@ -467,14 +511,10 @@ final class LockStepScheduler extends TrainingStepScheduler {
         new MasterCore.FailedWork(worker, state.step(), shard, reason), ++counts[shard], nowNanos);
   }
 
-  /** Ends the work of a leaving worker, and returns the results or residuals that only it has. */
-  List<Work> leave(NodeId worker, long nowNanos) {
+  /** Ends the work of a leaving worker, and returns the residuals that only it has. */
+  List<Work> leave(NodeId worker) {
     assignments.interrupt(worker);
-    if (isHeld() && assignments.isHolder(worker)) {
-      recall(nowNanos);
-    }
-    assignments.limit(roomForResults());
-    List<Work> wanted = assignments.deliveries(worker, term, state.step(), nowNanos);
+    List<Work> wanted = new ArrayList<>();
     for (int shard : assignments.shardsOf(worker)) {
       long step = nextStepOf(shard);
       if (anchors.filter(known -> known.residual(shard, step).isEmpty()).isPresent()) {
@@ -518,18 +558,13 @@ final class LockStepScheduler extends TrainingStepScheduler {
     }
     if (owned && stateful) {
       rollBack("worker " + worker + " was lost", nowNanos);
-    } else if (isHeld()) {
-      boolean holder = assignments.isHolder(worker);
-      stopGather();
+    } else if (phase == Phase.HOLDING && assignments.isHolder(worker)) {
       assignments.reopen(worker);
-      if (holder && lostHolder) {
-        fallBack("workers keep getting lost with their results, last " + worker, nowNanos);
-      } else if (peers.suffice()) {
-        gatherIfReady(nowNanos);
-      } else {
-        recall(nowNanos);
+      if (++lostHolders > Math.max(2, workers)) {
+        failRound("workers keep getting lost with their results, last " + worker, nowNanos);
       }
-      lostHolder |= holder;
+    } else if (phase == Phase.GATHERING && replicas.contains(worker)) {
+      failRound("worker " + worker + " was lost", nowNanos);
     }
   }
 
@@ -543,12 +578,12 @@ final class LockStepScheduler extends TrainingStepScheduler {
       } else {
         begin(nowNanos);
       }
-    } else if (nowNanos - tally.beganNanos() > options.limits().stepTimeout().toNanos()) {
+    } else if (nowNanos - tally.beganNanos() - abandonedNanos
+        > options.limits().stepTimeout().toNanos()) {
       String limit = " took more than " + options.limits().stepTimeout();
       abort("step " + state.step() + limit + ", still " + delay() + timeOutAdvice());
-    } else if (phase == Phase.GATHERING
-        && choice.isGatheringLate(nowNanos, options.limits().workerTimeout().toNanos())) {
-      fallBack(SLOW, nowNanos);
+    } else if (phase == Phase.GATHERING && backoff.isLate(nowNanos)) {
+      failRound(SLOW, nowNanos);
     } else {
       noticeStall(tally.beganNanos(), nowNanos, () -> "step " + state.step() + " is " + delay());
     }

@@ -104,7 +104,8 @@ public final class MasterCore implements MasterInputs, MasterEffects {
             options.limits().checkpointEvery(),
             MasterSettings.Saves.NEVER,
             Long.MAX_VALUE,
-            true),
+            false,
+            ShardSumTree.of(options, true)),
         state,
         nowNanos);
   }
@@ -143,15 +144,10 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         steps.usedUp(used.results().size());
         handOut(lastNanos);
       }
-    } else if (input instanceof Transferred piece) {
-      failureDetector.piece(piece.nowNanos());
-      if (scheduler instanceof LockStepScheduler steps) {
-        steps.transferred(piece);
-      }
     } else if (input instanceof Checkpoint checkpoint) {
       scheduler.request(checkpoint.factor());
     } else if (input instanceof Disconnected gone) {
-      scheduler.peers.disconnect(gone.worker());
+      scheduler.peers.active().remove(gone.worker());
       // An answer to a parked request would be lost with the connection.
       unpark(gone.worker(), new TrainingMessage.Idle());
       if (heardNanos.containsKey(gone.worker())) {
@@ -194,6 +190,11 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     return out;
   }
 
+  /** The parameters of {@code version}, which change in place once that step has its sum. */
+  public Optional<float[]> parameters(long version) {
+    return scheduler.vector(version, 0);
+  }
+
   /** Returns whether the job has ended and the workers are no longer needed. */
   private boolean isOver() {
     return scheduler.isOver() && !keepsWorkers;
@@ -214,7 +215,6 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       return;
     }
     heardNanos.put(asked.from(), asked.nowNanos());
-    scheduler.peers.hear(asked.from());
     if (message instanceof TrainingMessage.Leave) {
       answer(asked, new TrainingMessage.Taken());
       lose(asked.from(), asked.nowNanos());
@@ -253,22 +253,16 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   private TrainingMessage peerRequest(Asked asked, PeerMessage message) {
     NodeId worker = asked.from();
     if (message instanceof PeerMessage.Offer offer) {
-      scheduler.peers.offer(worker, offer.address());
+      scheduler.peers.offer(worker, offer);
       return new TrainingMessage.Taken();
-    } else if (message instanceof PeerMessage.AskRoster ask) {
-      Optional<TrainingMessage> roster = scheduler.peers.find(ask.roster()).map(found -> found);
-      return roster.orElseGet(TrainingMessage.Stale::new);
     } else if (message instanceof PeerMessage.Leaving
         && scheduler instanceof LockStepScheduler steps) {
       leaving.add(worker);
-      return new PeerMessage.Handover(term, steps.leave(worker, asked.nowNanos()));
-    } else if (message instanceof PeerMessage.Held held
+      return new PeerMessage.Handover(term, steps.leave(worker));
+    } else if (message instanceof PeerMessage.Ready ready
         && scheduler instanceof LockStepScheduler steps
-        && scheduler.peers.contains(worker)
-        && PartBuffer.isLoss(held.lossSum(), held.weight())) {
-      Loss loss = new Loss(held.lossSum(), held.weight());
-      ShardResult result = ShardResult.header(held.work().shard(), worker, loss, held.crc());
-      if (steps.hold(held.work(), result, asked.nowNanos())) {
+        && PartBuffer.isLoss(ready.lossSum(), ready.weight())) {
+      if (steps.hold(worker, ready, asked.nowNanos())) {
         scheduler.suspensions.delivered(worker);
         buffers.release();
         return new TrainingMessage.Taken();
@@ -320,6 +314,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   private void poll(Asked asked, int lane) {
     scheduler.forgetLane(asked.from(), lane);
+    scheduler.peers.active().add(asked.from());
     int known = lanes.getOrDefault(asked.from(), 0);
     if (lane >= known && lane < MAX_LANES) {
       lanes.put(asked.from(), lane + 1);
@@ -394,7 +389,9 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       if (fetch.count() < scheduler.parameters()) {
         failureDetector.piece(asked.nowNanos());
       }
-      scheduler.choice.times().fetched(asked.from(), 4L * fetch.count(), asked.nowNanos());
+      if (scheduler instanceof LockStepScheduler steps) {
+        steps.fetched(fetch);
+      }
       scheduler.sent(Float.BYTES * fetch.count());
       effects.add(
           new AnswerFloats(asked.id(), vector.get(), fetch.from(), fetch.count(), fetch.order()));
@@ -410,10 +407,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     if (part.from() == 0 && scheduler instanceof LockStepScheduler steps) {
       steps.beginDelivery(asked.from(), work, asked.nowNanos());
     }
-    boolean expected =
-        leaving.contains(asked.from())
-            ? work.isHandover() || scheduler.isWanted(asked.from(), work)
-            : scheduler.isKnown(work);
+    boolean expected = leaving.contains(asked.from()) ? work.isHandover() : scheduler.isKnown(work);
     if (!expected) {
       answer(asked, new TrainingMessage.Stale());
       return;
@@ -456,6 +450,9 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   }
 
   private void tick(long nowNanos) {
+    if (scheduler instanceof LockStepScheduler steps && steps.isExchanging()) {
+      failureDetector.piece(nowNanos);
+    }
     List<NodeId> unreachable =
         heardNanos.keySet().stream()
             .filter(worker -> failureDetector.isLost(heardNanos.get(worker), nowNanos))

@@ -80,18 +80,13 @@ public sealed interface MasterEffects permits MasterCore {
   /** The job is over, and all workers that can be reached have heard it. */
   record Dismissed() implements Effect {}
 
-  /**
-   * Fetch the sum called {@code number} from the workers, segment by segment.
-   *
-   * @param holders for each shard, the index of the member that holds its gradient
-   */
-  record Gather(long number, long step, PeerMessage.Roster roster, List<Integer> holders)
-      implements Effect {}
+  /** Let the members exchange their sums, and get the total, which has the round's number. */
+  record Gather(PeerMessage.Roster roster) implements Effect {}
 
   /** The last {@link Gather} is obsolete. */
   record StopGather() implements Effect {}
 
-  /** Gradients pass through the master for {@code steps} steps, since holding has failed. */
+  /** Gradients pass through the master for {@code steps} steps, since exchanges have failed. */
   record Centralized(String reason, int steps) implements Effect {}
 
   /** Workers are idle, because the master's memory for results is below {@code neededBytes}. */

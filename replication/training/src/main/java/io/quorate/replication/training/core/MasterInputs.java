@@ -45,11 +45,8 @@ public sealed interface MasterInputs permits MasterCore {
   /** The connection to a worker has closed. The worker may come back. */
   record Disconnected(NodeId worker, long nowNanos) implements Input {}
 
-  /** A segment of a {@link MasterEffects.Gather} has arrived. */
-  record Transferred(long number, int bytes, long nowNanos) implements Input {}
-
-  /** All segments of a {@link MasterEffects.Gather} are in the sum. */
-  record Gathered(long number) implements Input {}
+  /** The master and all members have the sum of a {@link MasterEffects.Gather}. */
+  record Gathered(long number, long nowNanos) implements Input {}
 
   /** The workers cannot add their gradients. */
   record GatherFailed(long number, String reason, long nowNanos) implements Input {}

@@ -10,6 +10,7 @@ import io.quorate.replication.training.TrainingOptions;
  * @param saves whether, and when, checkpoints can be saved
  * @param bufferBytes the memory for results that wait for their turn
  * @param amongWorkers true if the workers may add the gradients
+ * @param order of the additions
  */
 public record MasterSettings(
     long term,
@@ -18,7 +19,8 @@ public record MasterSettings(
     long modelEvery,
     Saves saves,
     long bufferBytes,
-    boolean amongWorkers) {
+    boolean amongWorkers,
+    ShardSumTree order) {
   /** The steps at which the store takes checkpoints. */
   public enum Saves {
     NEVER,

@@ -42,10 +42,10 @@ public record ModelTraits(String frozen, boolean repeats) {
    * The reason why a worker with these traits must not join; empty if it may.
    *
    * @param run the traits with which the run has trained so far
-   * @param isNewJob true if the job has no checkpoint, so that its layout may still change
+   * @param isFresh true if the run resumes no checkpoint, so that its layout may still change
    * @param optimizer the description of the job's optimizer
    */
-  public Optional<String> refusal(ModelTraits run, boolean isNewJob, String optimizer) {
+  public Optional<String> refusal(ModelTraits run, boolean isFresh, String optimizer) {
     if (!frozen.isEmpty() && !run.frozen.isEmpty() && !frozen.equals(run.frozen)) {
       return Optional.of(
           "has other frozen values than the run: "
@@ -56,7 +56,7 @@ public record ModelTraits(String frozen, boolean repeats) {
     }
     // The other optimizers give both copies of a tensor the update of a single one.
     boolean tellsCopiesApart = optimizer.contains("clipped norm=") || optimizer.contains("groups ");
-    return repeats && isNewJob && tellsCopiesApart
+    return repeats && isFresh && tellsCopiesApart
         ? Optional.of(
             "counts tied weights twice, which falsifies clipping and groups of parameters: call"
                 + " withStrictLayout() on its model")

@@ -1,17 +1,21 @@
 package io.quorate.replication.training.core;
 
+import static io.quorate.replication.training.core.TrainingMessage.block;
+import static io.quorate.replication.training.core.TrainingMessage.number;
+
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.replication.training.core.ShardSumTree.Subtree;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * The messages for reduction among workers, for the handover of residuals and for short steps, in
- * the format of {@link TrainingMessage}. A worker sends {@link Offer} after it has joined. An older
- * master refuses that request, and neither side then uses these messages.
+ * The messages for replicas, for the handover of residuals and for short steps, in the format of
+ * {@link TrainingMessage}. A worker sends {@link Offer} after it has joined. If the master refuses
+ * that request, neither side uses these messages. Only 0.3.0 uses the kinds 19 to 24.
  */
 public sealed interface PeerMessage extends TrainingMessage {
   long term();
@@ -19,20 +23,22 @@ public sealed interface PeerMessage extends TrainingMessage {
   /** Writes the kind and the fields. */
   void write(ByteWriter out);
 
-  /** Worker to master: the host and port at which other workers reach this one. */
-  record Offer(long term, String address) implements PeerMessage {
+  /**
+   * Worker to master: the host and port at which other workers reach this one.
+   *
+   * @param replicates true if the job allows replicas. A master of 0.3.0 refuses such an offer, and
+   *     then adds all gradients itself
+   */
+  record Offer(long term, String address, boolean replicates) implements PeerMessage {
     @Override
     public void write(ByteWriter out) {
-      out.int8(18).int64(term).text(address);
+      out.int8(replicates ? 31 : 18).int64(term).text(address);
     }
   }
 
-  /** Worker to master: the result of {@code work} is ready, and stays at the worker. */
-  record Held(Work work, double lossSum, double weight, int crc) implements PeerMessage {
-    public static Held of(Work work, ShardComputer.Computed result) {
-      return new Held(work, result.loss().sum(), result.loss().weight(), result.crc());
-    }
-
+  /** Worker to master: a gradient is ready. After {@link Taken}, the worker adds it to its sums. */
+  record Ready(Work work, long round, double lossSum, double weight, int crc)
+      implements PeerMessage {
     @Override
     public long term() {
       return work.term();
@@ -40,77 +46,88 @@ public sealed interface PeerMessage extends TrainingMessage {
 
     @Override
     public void write(ByteWriter out) {
-      work.write(out.int8(19));
-      out.float64(lossSum).float64(weight).int32(crc);
+      work.write(out.int8(33));
+      out.varint(round).float64(lossSum).float64(weight).int32(crc);
     }
   }
 
-  /** Worker to master: asks for a {@link Roster}. */
-  record AskRoster(long term, int roster) implements PeerMessage {
+  /** One attempt to take a step among the workers. */
+  record Round(long term, long step, long number) {
+    private ByteWriter write(ByteWriter out) {
+      return out.int64(term).varint(step).varint(number);
+    }
+
+    private static Round read(ByteReader in) {
+      return new Round(in.int64(), in.varint(), in.varint());
+    }
+  }
+
+  /** A request to a worker. */
+  sealed interface OfRound extends PeerMessage {
+    Round round();
+
     @Override
-    public void write(ByteWriter out) {
-      out.int8(20).int64(term).varint(roster);
+    default long term() {
+      return round().term();
     }
   }
 
   /** A worker and its address. */
   record Member(NodeId id, String address) {}
 
-  /** The workers that own segments. Within a term, a number always means the same members. */
-  record Roster(long term, int number, List<Member> members) implements PeerMessage {
-    /** The index of {@code worker} among the members, or -1. */
-    public int indexOf(NodeId worker) {
-      return members.stream().map(Member::id).toList().indexOf(worker);
-    }
-
+  /**
+   * Master to member: all gradients are ready. The member answers once it has the whole sum.
+   *
+   * @param members the workers that have gradients. Member m of n owns the segments m, m + n, ...
+   * @param length the entries of each segment but the last
+   */
+  record Roster(Round round, List<Member> members, int length) implements OfRound {
     @Override
     public void write(ByteWriter out) {
-      out.int8(21).int64(term).varint(number).varint(members.size());
+      round.write(out.int8(34)).varint(members.size());
       members.forEach(member -> out.text(member.id().value()).text(member.address()));
-    }
-  }
-
-  /** A range of the parameters, or of a gradient, in one step. */
-  record Segment(long step, int from, int count) {
-    private ByteWriter write(ByteWriter out) {
-      return out.varint(step).varint(from).varint(count);
-    }
-
-    private static Segment read(ByteReader in) {
-      return new Segment(in.varint(), TrainingMessage.number(in), TrainingMessage.number(in));
+      out.varint(length);
     }
   }
 
   /**
-   * Master to owner: asks for the sum of a segment over all shards.
+   * To the owner of a segment, which answers with the segment's sum over all shards.
    *
-   * @param holders for each shard, the index of the member that holds its gradient
+   * @param subtrees the sums that the sender has; none from the master
+   * @param floats the segment of each of these sums, as little-endian floats or as bfloat16
    */
-  record Sum(long term, Segment segment, int roster, List<Integer> holders) implements PeerMessage {
+  record Exchange(Round round, int segment, List<Subtree> subtrees, ByteArraySlice floats)
+      implements OfRound {
+    /** Writes all but the floats, which follow. */
+    public ByteWriter writeHead(ByteWriter out) {
+      round.write(out.int8(35)).int32(segment).varint(subtrees.size());
+      subtrees.forEach(subtree -> out.varint(subtree.from()).varint(subtree.to()));
+      return out.varint(floats.length());
+    }
+
     @Override
     public void write(ByteWriter out) {
-      segment.write(out.int8(22).int64(term)).varint(roster).varint(holders.size());
-      holders.forEach(out::varint);
+      writeHead(out).bytes(floats.array(), floats.from(), floats.length());
     }
   }
 
-  /** Owner to holder: asks for a segment of one shard's gradient, as the codec encodes it. */
-  record Contribution(long term, Segment segment, int shard) implements PeerMessage {
+  /**
+   * Master to member: the sum counts, so each replica applies it.
+   *
+   * @param slots the number of the optimizer's state vectors
+   * @param checksum of the master's state before the step; 0 except at a checkpoint
+   * @param optimizer its settings in this step; empty for a user's optimizer
+   */
+  record Commit(Round round, double weight, int slots, int checksum, ByteArraySlice optimizer)
+      implements OfRound {
     @Override
     public void write(ByteWriter out) {
-      segment.write(out.int8(23).int64(term)).varint(shard);
+      round.write(out.int8(36)).float64(weight).varint(slots).int32(checksum);
+      out.varint(optimizer.length()).bytes(optimizer.array(), optimizer.from(), optimizer.length());
     }
   }
 
-  /** Worker to owner: asks for a segment of the parameters. */
-  record Relay(long term, Segment segment, int roster) implements PeerMessage {
-    @Override
-    public void write(ByteWriter out) {
-      segment.write(out.int8(24).int64(term)).varint(roster);
-    }
-  }
-
-  /** Worker to master: the worker stops, and asks which results or residuals to hand over. */
+  /** Worker to master: the worker stops, and asks which residuals to hand over. */
   record Leaving(long term) implements PeerMessage {
     @Override
     public void write(ByteWriter out) {
@@ -118,10 +135,7 @@ public sealed interface PeerMessage extends TrainingMessage {
     }
   }
 
-  /**
-   * The answer to {@link Leaving}: one {@linkplain Work#handover upload} for each residual, or the
-   * work under which each held result is to be delivered.
-   */
+  /** The answer to {@link Leaving}: one {@linkplain Work#handover upload} for each residual. */
   record Handover(long term, List<Work> residuals) implements PeerMessage {
     @Override
     public void write(ByteWriter out) {
@@ -146,7 +160,7 @@ public sealed interface PeerMessage extends TrainingMessage {
     }
   }
 
-  /** Master to worker: a task without a roster, and the parameters of a small model. */
+  /** Master to worker: a task without a round, and the parameters of a small model. */
   record Supplied(Task task, ByteArraySlice parameters) implements PeerMessage {
     @Override
     public long term() {
@@ -183,30 +197,27 @@ public sealed interface PeerMessage extends TrainingMessage {
   static PeerMessage read(int kind, ByteReader in) {
     try {
       return switch (kind) {
-        case 18 -> new Offer(in.int64(), in.text());
-        case 19 -> new Held(Work.read(in), in.float64(), in.float64(), in.int32());
-        case 20 -> new AskRoster(in.int64(), TrainingMessage.number(in));
-        case 21 ->
-            new Roster(
-                in.int64(),
-                TrainingMessage.number(in),
-                list(in, () -> new Member(NodeId.of(in.text()), in.text())));
-        case 22 ->
-            new Sum(
-                in.int64(),
-                Segment.read(in),
-                TrainingMessage.number(in),
-                list(in, () -> TrainingMessage.number(in)));
-        case 23 -> new Contribution(in.int64(), Segment.read(in), TrainingMessage.number(in));
-        case 24 -> new Relay(in.int64(), Segment.read(in), TrainingMessage.number(in));
+        case 18, 31 -> new Offer(in.int64(), in.text(), kind == 31);
         case 25 -> new Leaving(in.int64());
         case 26 -> new Handover(in.int64(), list(in, () -> Work.read(in)));
         case 27 -> new Next(Work.read(in));
         case 28 ->
             new Supplied(
-                new Task(Work.read(in), in.varint(), in.bool(), in.bool(), 0),
-                TrainingMessage.block(in));
+                new Task(Work.read(in), in.varint(), in.bool(), in.bool(), 0, false), block(in));
         case 30 -> new Data(in.text(MAX_TEXT_BYTES, "description"));
+        case 33 -> new Ready(Work.read(in), in.varint(), in.float64(), in.float64(), in.int32());
+        case 34 ->
+            new Roster(
+                Round.read(in),
+                list(in, () -> new Member(NodeId.of(in.text()), in.text())),
+                number(in));
+        case 35 ->
+            new Exchange(
+                Round.read(in),
+                in.int32(),
+                list(in, () -> new Subtree(number(in), number(in))),
+                block(in));
+        case 36 -> new Commit(Round.read(in), in.float64(), number(in), in.int32(), block(in));
         default -> throw in.malformed("message kind " + kind);
       };
     } catch (IllegalArgumentException e) {

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
@@ -36,11 +37,8 @@ final class ShardAssignmentTable {
     /** The result, while it waits for its turn at the reducer. */
     ShardResult early;
 
-    /** True if {@link #owner} has the result, and delivers it when it is given this shard. */
-    boolean recalled;
-
-    /** The duration of the last result, which the quick delivery after a recall must not hide. */
-    long nanos;
+    /** True if only {@link #owner} may begin this shard before {@link #reservedNanos}. */
+    boolean reserved;
   }
 
   /** The board's decision about a result. */
@@ -65,8 +63,13 @@ final class ShardAssignmentTable {
   /** Only shards before this one get work, since their results must wait in memory. */
   private int limit = Integer.MAX_VALUE;
 
-  /** The time from which other workers may compute recalled shards, since none has come. */
   private long reservedNanos;
+
+  /** True if the owners have consecutive shards, so that helpers begin with the last ones. */
+  private boolean divided;
+
+  /** The time by which copies wait longer in this step. */
+  private long graceNanos;
 
   ShardAssignmentTable(TrainingOptions options) {
     this.options = options;
@@ -78,15 +81,41 @@ final class ShardAssignmentTable {
 
   /** Begins another step; shards stay with their owners. */
   void nextStep() {
+    reopenAll();
+    Arrays.stream(shards).forEach(shard -> shard.begun = 0);
+  }
+
+  /** Discards all results and attempts. */
+  void reopenAll() {
     for (Shard shard : shards) {
       shard.attempts.clear();
       shard.done = false;
       shard.early = null;
-      shard.begun = 0;
-      shard.recalled = false;
+      shard.reserved = false;
     }
     done = 0;
     reduced = 0;
+    divided = false;
+    graceNanos = 0;
+  }
+
+  /**
+   * Gives consecutive shards to each of {@code workers}. Those among {@code replicas} have the time
+   * of one shard to begin, since a worker without a result would miss the step.
+   */
+  void divide(List<NodeId> workers, Set<NodeId> replicas, long nowNanos) {
+    divided = true;
+    reservedNanos = nowNanos + (measured == 0 ? 0 : Stragglers.median(durations, measured));
+    for (int i = 0; i < shards.length; i++) {
+      shards[i].owner = Optional.of(workers.get(i * workers.size() / shards.length));
+      shards[i].reserved =
+          replicas.contains(shards[i].owner.get())
+              && (i == 0 || !shards[i].owner.equals(shards[i - 1].owner));
+    }
+  }
+
+  void postponeCopies(long nanos) {
+    graceNanos += nanos;
   }
 
   /** From now on any worker may take any shard. */
@@ -143,43 +172,6 @@ final class ShardAssignmentTable {
     }
   }
 
-  /** Reopens all held shards for their holders. Others may take those that are left for long. */
-  void recall(long nowNanos) {
-    reservedNanos = nowNanos + Arrays.stream(durations, 0, done).max().orElse(0);
-    for (Shard shard : shards) {
-      if (shard.early != null) {
-        shard.owner = Optional.of(shard.early.worker());
-        shard.recalled = true;
-        shard.early = null;
-        shard.done = false;
-      }
-    }
-    done = 0;
-  }
-
-  /** Recalls the result of {@code work}, which was assigned before {@link #recall(long)}. */
-  void recall(NodeId worker, Work work, long nowNanos) {
-    shards[work.shard()].nanos = nanosOf(work, nowNanos);
-    fail(worker, work);
-    shards[work.shard()].owner = Optional.of(worker);
-    shards[work.shard()].recalled = true;
-  }
-
-  /** Assigns to a leaving worker the delivery of its recalled results, as far as they have room. */
-  List<Work> deliveries(NodeId worker, long term, long step, long nowNanos) {
-    List<Work> works = new ArrayList<>();
-    for (int index : shardsOf(worker)) {
-      Shard shard = shards[index];
-      if (shard.recalled && !shard.done && index < limit) {
-        // A lane that no poll names, since a poll ends the earlier work of its lane.
-        Work work = new Work(term, step, index, shard.begun++, Integer.MAX_VALUE);
-        shard.attempts.add(new Attempt(worker, work, nowNanos));
-        works.add(work);
-      }
-    }
-    return works;
-  }
-
   /** Ends the attempts of {@code worker}, which keeps its shards. */
   void interrupt(NodeId worker) {
     for (Shard shard : shards) {
@@ -217,7 +209,6 @@ final class ShardAssignmentTable {
           Shard shard = shards[index];
           Optional<NodeId> slow = shard.attempts.stream().map(Attempt::worker).findFirst();
           Work work = new Work(term, step, index, shard.begun++, lane);
-          shard.recalled &= shard.owner.filter(worker::equals).isPresent();
           shard.owner = Optional.of(worker);
           shard.attempts.add(new Attempt(worker, work, nowNanos));
           return new Assigned(work, slow);
@@ -237,8 +228,8 @@ final class ShardAssignmentTable {
       if (mine) {
         return Optional.of(i);
       }
-      boolean reserved = sticky || isReserved(shard, nowNanos);
-      if (free.isEmpty() && (!reserved || shard.owner.isEmpty())) {
+      boolean reserved = sticky || (shard.reserved && nowNanos - reservedNanos < 0);
+      if ((free.isEmpty() || divided) && (!reserved || shard.owner.isEmpty())) {
         free = Optional.of(i);
       }
     }
@@ -247,10 +238,6 @@ final class ShardAssignmentTable {
       return owned < fairShare ? free : Optional.empty();
     }
     return free.isPresent() ? free : suspiciouslySlow(worker, nowNanos);
-  }
-
-  private boolean isReserved(Shard shard, long nowNanos) {
-    return shard.recalled && nowNanos - reservedNanos < 0;
   }
 
   private Optional<Integer> suspiciouslySlow(NodeId worker, long nowNanos) {
@@ -262,12 +249,12 @@ final class ShardAssignmentTable {
     }
     return Stragglers.find(
         blocked ? Math.min(reduced + 1, limit) : shards.length,
-        i -> isReserved(shards[i], nowNanos) ? List.of() : shards[i].attempts,
+        i -> shards[i].attempts,
         worker,
         options.speculation().multiple(),
         durations,
         blocked ? measured : done,
-        nowNanos);
+        nowNanos - graceNanos);
   }
 
   /** Returns whether {@code work} is still wanted from {@code worker}. */
@@ -291,12 +278,7 @@ final class ShardAssignmentTable {
     shard.done = true;
     shard.crc = result.crc();
     shard.early = result;
-    long nanos = nanosOf(work, nowNanos);
-    shard.nanos = shard.recalled ? shard.nanos + nanos : nanos;
-    durations[done++] = shard.nanos;
-    if (shard.recalled) {
-      reservedNanos = nowNanos + Stragglers.median(durations, done);
-    }
+    durations[done++] = nanosOf(work, nowNanos);
     measured = Math.max(measured, done);
     shard.attempts.clear();
     return Verdict.COUNTS;

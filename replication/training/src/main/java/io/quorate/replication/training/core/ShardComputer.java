@@ -12,9 +12,12 @@ import io.quorate.replication.training.StepContext;
 import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.buffer.BufferGradient;
 import io.quorate.replication.training.codec.DenseCodec;
 import io.quorate.replication.training.codec.FloatVectorKernels;
+import io.quorate.replication.training.codec.HalfCodec;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import java.nio.FloatBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -30,7 +33,8 @@ public final class ShardComputer<B> {
   /**
    * A result.
    *
-   * @param bytes four bytes of the gradient's length, the gradient, perhaps the residual
+   * @param bytes four bytes of the gradient's length, the gradient, perhaps the residual; empty if
+   *     the gradient stays at the worker
    * @param crc of these bytes
    * @param residual the codec's residual; empty for a stateless codec
    */
@@ -38,26 +42,23 @@ public final class ShardComputer<B> {
     private Computed(Loss loss, ByteWriter out, int crc, float[] residual) {
       this(loss, new ByteArraySlice(out.array(), 0, out.size()), crc, residual);
     }
-
-    /** This result in an array that the next computation does not overwrite. */
-    public Computed copy() {
-      return new Computed(
-          loss, ByteArraySlice.of(Arrays.copyOf(bytes.array(), bytes.length())), crc, residual);
-    }
   }
 
   private static final float[] NONE = {};
+  private static final int SAMPLES = 1_024;
 
   private final TrainingOptions options;
   private final GradientFunction<B> function;
   private final BatchSource<B> batches;
-  private final float[] sum;
+
+  /** Empty while the gradients go to the arrays of the caller. */
+  private float[] sum = NONE;
 
   /** The local copy of the parameters, for local steps. */
   private final float[] own;
 
-  private final float[] way;
-  private final ByteWriter out = new ByteWriter();
+  private float[] way = NONE;
+  private ByteWriter out = new ByteWriter();
 
   /** True if {@link #sum} has only zeros. */
   private boolean cleared;
@@ -74,9 +75,7 @@ public final class ShardComputer<B> {
     this.options = options;
     this.function = function;
     this.batches = batches;
-    this.sum = new float[parameters];
     this.own = new float[local ? parameters : 0];
-    this.way = new float[local ? parameters : 0];
   }
 
   /**
@@ -95,11 +94,13 @@ public final class ShardComputer<B> {
       BooleanSupplier cancelled)
       throws Exception {
     boolean local = options.sync() instanceof SyncPolicy.LocalSgd;
+    sum = sum.length == model.length ? sum : new float[model.length];
+    way = way.length == own.length ? way : new float[own.length];
     float[] gradient = local ? way : sum;
     Loss loss =
         options.sync() instanceof SyncPolicy.LocalSgd steps
-            ? walk(steps, work, model, cancelled)
-            : gradient(work, work.step(), model, cancelled);
+            ? walk(steps, work, model, way, cancelled)
+            : gradient(work, work.step(), model, sum, cancelled);
     if (options.codec() instanceof DenseCodec) {
       int crc = moveDense(gradient, out);
       cleared = !local;
@@ -122,6 +123,33 @@ public final class ShardComputer<B> {
       handIn(gradient, residualCodec.get());
     }
     return new Computed(loss, out, Crc.of(out), stateful ? gradient : NONE);
+  }
+
+  /**
+   * Computes {@code work} in {@code gradient}. The checksum of the result covers only a sample of
+   * the entries, which suffices to tell an impure function.
+   */
+  public Computed compute(Work work, float[] model, float[] gradient, BooleanSupplier cancelled)
+      throws Exception {
+    sum = sum.length == own.length ? sum : new float[own.length];
+    way = NONE;
+    cleared = false;
+    Loss loss =
+        options.sync() instanceof SyncPolicy.LocalSgd steps
+            ? walk(steps, work, model, gradient, cancelled)
+            : gradient(work, work.step(), model, gradient, cancelled);
+    requireFinite(FloatVectorKernels.isFinite(gradient));
+    if (options.codec() instanceof HalfCodec) {
+      out.clear();
+      handIn(gradient, options.codec());
+    } else {
+      out = new ByteWriter();
+    }
+    int crc = Double.hashCode(loss.sum());
+    for (int i = 0; i < gradient.length; i += gradient.length / SAMPLES + 1) {
+      crc = 31 * crc + Float.floatToRawIntBits(gradient[i]);
+    }
+    return new Computed(loss, ByteArraySlice.of(new byte[0]), crc, NONE);
   }
 
   /** The call of {@link BatchSource#batch} that returns the rows of the last gradient. */
@@ -175,8 +203,9 @@ public final class ShardComputer<B> {
     codec.decodeAdd(new ByteReader(out.array(), from, out.size() - from), residual);
   }
 
-  /** Puts the gradient into {@link #sum}. */
-  private Loss gradient(Work work, long dataStep, float[] model, BooleanSupplier cancelled)
+  /** Puts the gradient into {@code into}, which is {@link #sum} if that is {@link #cleared}. */
+  private Loss gradient(
+      Work work, long dataStep, float[] model, float[] into, BooleanSupplier cancelled)
       throws Exception {
     long stepsPerEpoch = batches.stepsPerEpoch();
     if (stepsPerEpoch < 1) {
@@ -187,18 +216,25 @@ public final class ShardComputer<B> {
     B batch = batches.batch(epoch, dataStep % stepsPerEpoch, work.shard(), options.shards());
     StepContext context =
         new StepContext(epoch, dataStep, work.shard(), work.attempt(), options.seed(), cancelled);
-    if (!cleared) {
-      Arrays.fill(sum, 0);
-    }
+    boolean zeros = cleared;
     cleared = false;
+    if (function instanceof BufferGradient<B> buffered && into != sum) {
+      FloatBuffer entries = FloatBuffer.wrap(into);
+      Loss loss = buffered.put(model, batch, entries, context);
+      Arrays.fill(into, entries.position(), into.length, 0);
+      return loss;
+    } else if (!zeros) {
+      Arrays.fill(into, 0);
+    }
     return Objects.requireNonNull(
-        function.compute(model, batch, sum, context), "the gradient function returned no loss");
+        function.compute(model, batch, into, context), "the gradient function returned no loss");
   }
 
   /**
    * Takes local steps. The decrease of the parameters, times the weight, serves as the gradient.
    */
-  private Loss walk(SyncPolicy.LocalSgd local, Work work, float[] model, BooleanSupplier cancelled)
+  private Loss walk(
+      SyncPolicy.LocalSgd local, Work work, float[] model, float[] way, BooleanSupplier cancelled)
       throws Exception {
     System.arraycopy(model, 0, own, 0, own.length);
     long first = work.step() * local.localSteps();
@@ -206,7 +242,7 @@ public final class ShardComputer<B> {
     float[][] state = new float[steps.slots()][own.length];
     Loss total = Loss.NONE;
     for (int i = 0; i < local.localSteps(); i++) {
-      Loss loss = gradient(work, first + i, own, cancelled);
+      Loss loss = gradient(work, first + i, own, sum, cancelled);
       if (loss.weight() > 0) {
         steps.apply(own, sum, loss.weight(), state, first + i);
       }

@@ -9,10 +9,14 @@ import io.quorate.replication.training.codec.DenseCodec;
 import io.quorate.replication.training.codec.FloatVectorKernels;
 import io.quorate.replication.training.optimizer.ElementwiseOptimizer;
 import io.quorate.replication.training.optimizer.ElementwiseOptimizer.Update;
+import io.quorate.replication.training.optimizer.OptimizerCodec;
 import io.quorate.replication.training.optimizer.ScheduledRateOptimizer;
+import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /**
  * Computes the next state of a job from the results of its shards. Belongs to the thread that
@@ -42,6 +46,12 @@ public final class StepReducer {
   private final VectorBlockRunner blocks;
   private final TreeMap<Integer, float[]> residuals = new TreeMap<>();
   private float[] sum = new float[0];
+  private ShardSumTree order = new ShardSumTree(1, true, false);
+
+  /** The sums of the finished subtrees to the left of {@link #sum}, and arrays for more of them. */
+  private final Deque<float[]> subtrees = new ArrayDeque<>();
+
+  private final Deque<float[]> spares = new ArrayDeque<>();
   private long number = -1;
   private boolean spoiled;
 
@@ -52,6 +62,13 @@ public final class StepReducer {
     this.blocks = blocks;
     this.codec = codec;
     this.optimizer = optimizer;
+  }
+
+  /**
+   * Sets the order of the additions. Unless it is chained, a sum needs the results of all shards.
+   */
+  public void addBy(ShardSumTree tree) {
+    order = tree;
   }
 
   /**
@@ -69,7 +86,7 @@ public final class StepReducer {
     }
     boolean finite;
     try {
-      finite = add(result.gradient().reader());
+      finite = order.chained() ? add(result.gradient().reader()) : addToTree(result);
     } catch (MalformedException e) {
       spoiled = true;
       throw new BadResultException(result, e.getMessage());
@@ -82,6 +99,24 @@ public final class StepReducer {
       GradientCodec written = exactResidual ? GradientCodec.dense() : codec.residualCodec();
       residuals.put(result.shard(), residual(result, written));
     }
+  }
+
+  /** Joins the subtrees as a binary counter carries; returns whether the sums are finite. */
+  private boolean addToTree(ShardResult result) {
+    int shard = result.shard();
+    if (shard > 0 && shard % 2 == 0) {
+      subtrees.push(sum);
+      sum = spares.isEmpty() ? new float[sum.length] : spares.pop();
+      Arrays.fill(sum, 0);
+    }
+    boolean finite = add(result.gradient().reader());
+    boolean last = shard == order.shards() - 1;
+    int joins = last ? subtrees.size() : Integer.numberOfTrailingZeros(shard + 1) - 1;
+    for (int i = 0; i < joins; i++) {
+      order.add(sum, subtrees.peek(), sum.length);
+      spares.push(subtrees.pop());
+    }
+    return finite && (!last || order.complete(sum, sum.length));
   }
 
   /** Returns whether the sum is still finite. */
@@ -97,17 +132,10 @@ public final class StepReducer {
             FloatVectorKernels.add(sum, from, to, gradient.array(), at + Float.BYTES * from));
   }
 
-  /** Sets a segment of the sum called {@code number}, which a worker has added. */
-  public void put(long number, int parameters, int from, ByteArraySlice floats) {
-    if (number != this.number) {
-      begin(number, parameters);
-    }
-    floats.toFloats(sum, from);
-  }
-
   /** Frees the memory of the sum. */
   public void release() {
     begin(-1, 0);
+    spares.clear();
   }
 
   private float[] residual(ShardResult result, GradientCodec written) {
@@ -129,6 +157,7 @@ public final class StepReducer {
     this.number = number;
     spoiled = false;
     residuals.clear();
+    subtrees.clear();
     if (sum.length != parameters) {
       sum = new float[parameters];
     } else if (!cleared) {
@@ -149,14 +178,36 @@ public final class StepReducer {
    * @throws TrainingException if it has NaN or infinity
    */
   public TrainingState finish(MasterEffects.Reduce reduce, boolean inUse) {
-    long number = reduce.number();
     TrainingState state = reduce.state();
-    if (number != this.number) {
-      begin(number, state.parameters().length);
+    if (reduce.number() != number) {
+      begin(reduce.number(), state.parameters().length);
     }
+    return finish(reduce, inUse, sum, state.tuning().applyTo(optimizer));
+  }
+
+  /**
+   * The state after a step whose gradients the workers have added.
+   *
+   * @param replicas receives the optimizer's settings before the step is taken
+   */
+  public TrainingState commit(
+      MasterEffects.Reduce reduce, boolean inUse, float[] total, Consumer<byte[]> replicas) {
+    release();
+    long step = reduce.state().step();
+    Optimizer present = ScheduledRateOptimizer.at(reduce.state().tuning().applyTo(optimizer), step);
+    byte[] settings = OptimizerCodec.encode(present, step);
+    replicas.accept(settings);
+    // A schedule that is asked again might give the master another rate than the replicas.
+    Optimizer same = settings.length == 0 ? present : OptimizerCodec.read(new ByteReader(settings));
+    return finish(reduce, inUse, total, same);
+  }
+
+  private TrainingState finish(
+      MasterEffects.Reduce reduce, boolean inUse, float[] total, Optimizer tuned) {
+    TrainingState state = reduce.state();
     float[] parameters = inUse || reduce.shown() ? state.parameters().clone() : state.parameters();
     float[][] slots = inUse ? copy(state.slots()) : state.slots();
-    apply(state.tuning(), new Update(parameters, sum, reduce.weight(), slots, state.step()));
+    apply(tuned, new Update(parameters, total, reduce.weight(), slots, state.step()));
     float[][] kept = state.residuals().clone();
     residuals.forEach((shard, residual) -> kept[shard] = residual);
     return new TrainingState(
@@ -177,29 +228,32 @@ public final class StepReducer {
     for (ShardResult result : results) {
       begin(-1, parameters.length);
       add(-1, parameters.length, result, false);
-      apply(state.tuning(), new Update(parameters, sum, result.loss().weight(), slots, step));
+      Optimizer tuned = state.tuning().applyTo(optimizer);
+      apply(tuned, new Update(parameters, sum, result.loss().weight(), slots, step));
       step++;
       clocks[result.shard()]++;
     }
     return new TrainingState(step, parameters, slots, state.residuals(), clocks, state.tuning());
   }
 
-  private void apply(OptimizerTuning tuning, Update update) {
+  /** Takes one step of {@code tuned} in place. */
+  public void apply(Optimizer tuned, Update update) {
     float[] parameters = update.parameters();
+    float[] total = update.gradientSum();
     if (update.weight() > 0) {
-      Optimizer present = ScheduledRateOptimizer.at(tuning.applyTo(optimizer), update.step());
+      Optimizer present = ScheduledRateOptimizer.at(tuned, update.step());
       if (present instanceof ElementwiseOptimizer each) {
         requireFinite(
             blocks.all(
-                sum.length,
+                total.length,
                 (from, to) -> {
                   each.apply(update, from, to);
-                  return FloatVectorKernels.checkAndClear(parameters, sum, from, to);
+                  return FloatVectorKernels.checkAndClear(parameters, total, from, to);
                 }));
         cleared = true;
         return;
       }
-      present.apply(parameters, sum, update.weight(), update.state(), update.step());
+      present.apply(parameters, total, update.weight(), update.state(), update.step());
     }
     requireFinite(FloatVectorKernels.isFinite(parameters));
   }

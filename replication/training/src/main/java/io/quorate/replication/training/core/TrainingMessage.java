@@ -57,8 +57,10 @@ public sealed interface TrainingMessage
   record Poll(long term, int lane) implements TrainingMessage {}
 
   /**
-   * Requests {@code count} parameters (or residuals of a shard) of a version of the state.
+   * Requests {@code count} entries of a vector of a version of the state.
    *
+   * @param vector 0 for the parameters; 1 + i for the residual of shard i, or with a stateless
+   *     codec for the optimizer's slot i
    * @param order of the answer's floats. Little-endian ones are a plain copy on common processors,
    *     but need a master that has accepted a {@link PeerMessage.Offer}
    */
@@ -115,14 +117,15 @@ public sealed interface TrainingMessage
    *
    * @param checkpoint true if the residual must be handed in too
    * @param exact true if that residual must be dense, whatever the codec
-   * @param roster if above 0, the worker fetches the parameters from the members of this roster,
-   *     and holds the result for them
+   * @param round if above 0, the result stays at the worker for this {@link PeerMessage.Round}
+   * @param chained as in {@link ShardSumTree}, for that round
    */
-  record Task(Work work, long version, boolean checkpoint, boolean exact, int roster)
+  record Task(
+      Work work, long version, boolean checkpoint, boolean exact, long round, boolean chained)
       implements TrainingMessage {
     /** A task that all releases understand. */
     Task(Work work, long version, boolean checkpoint) {
-      this(work, version, checkpoint, false, 0);
+      this(work, version, checkpoint, false, 0, false);
     }
   }
 
@@ -132,17 +135,15 @@ public sealed interface TrainingMessage
   record Floats(ByteArraySlice content) implements TrainingMessage {
     private static final int MAX_HEAD_BYTES = 2 + 5;
 
-    /** The message with {@code content}, in an array made for it. */
-    public static byte[] encode(ByteArraySlice content, IntFunction<byte[]> array) {
-      ByteWriter head = new ByteWriter(MAX_HEAD_BYTES);
-      return join(head.int8(VERSION).int8(FLOATS).varint(content.length()), content, array);
+    /** Writes the message up to its content of {@code bytes}. */
+    public static ByteWriter head(int bytes) {
+      return new ByteWriter(MAX_HEAD_BYTES).int8(VERSION).int8(FLOATS).varint(bytes);
     }
 
     /** The message with {@code count} of the entries of {@code vector}, in an array made for it. */
     public static byte[] encode(
         float[] vector, int from, int count, ByteOrder order, IntFunction<byte[]> array) {
-      ByteWriter head = new ByteWriter(MAX_HEAD_BYTES);
-      head.int8(VERSION).int8(FLOATS).varint((long) Float.BYTES * count);
+      ByteWriter head = head(Float.BYTES * count);
       byte[] message = array.apply(head.size() + Float.BYTES * count);
       System.arraycopy(head.array(), 0, message, 0, head.size());
       new ByteArraySlice(message, head.size(), Float.BYTES * count).fromFloats(vector, from, order);
@@ -220,12 +221,13 @@ out.int64(m.term()).varint(m.version()).varint(m.vector());
     } else if (this instanceof Welcome m) {
       out.int8(6).int64(m.term());
     } else if (this instanceof Task m) {
-      boolean extended = m.exact() || m.roster() > 0;
-      out.int8(extended ? 17 : 7);
+      out.int8(m.round() > 0 ? 32 : m.exact() ? 17 : 7);
       m.work().write(out);
       out.varint(m.version()).bool(m.checkpoint());
-      if (extended) {
-        out.bool(m.exact()).varint(m.roster());
+      if (m.round() > 0) {
+        out.varint(m.round()).bool(m.chained());
+      } else if (m.exact()) {
+        out.bool(true).varint(0);
       }
     } else if (this instanceof Idle) {
       out.int8(8);
@@ -310,7 +312,8 @@ out.int64(m.term()).varint(m.version()).varint(m.vector());
       case 14 -> new Rejected(in.text(MAX_TEXT_BYTES, "reason"));
       case 15 -> new Leave(in.int64());
       case 16 -> new OtherData(in.text(MAX_TEXT_BYTES, "reason"));
-      case 17 -> new Task(Work.read(in), in.varint(), in.bool(), in.bool(), number(in));
+      case 17 -> new Task(Work.read(in), in.varint(), in.bool(), in.bool(), in.varint(), false);
+      case 32 -> new Task(Work.read(in), in.varint(), in.bool(), false, in.varint(), in.bool());
       case 29 ->
           new Fetch(
               in.int64(), in.varint(), number(in), number(in), number(in), ByteOrder.LITTLE_ENDIAN);

@@ -9,6 +9,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
 
 /**
  * The complete state from which training continues after a number of steps. Arrays are not copied.
@@ -97,6 +98,14 @@ public record TrainingState(
     } catch (NoSuchAlgorithmException e) {
       throw new AssertionError("every Java platform has SHA-256", e);
     }
+  }
+
+  /** A quick checksum of parameters and optimizer state; never 0. */
+  public static int checksum(float[] parameters, float[][] slots) {
+    CRC32C crc = new CRC32C();
+    chunks(parameters).forEach(crc::update);
+    Arrays.stream(slots).forEach(slot -> chunks(slot).forEach(crc::update));
+    return (int) crc.getValue() | 1;
   }
 
   /** The bytes of {@code values} in small arrays, each created when the iterator reaches it. */

@@ -39,8 +39,7 @@ abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
   /** True if the listener may still read the parameters of {@link #state}. */
   boolean shown;
 
-  final AllReduceMembership peers;
-  final ReductionChoice choice;
+  final AllReduceMembership peers = new AllReduceMembership();
 
   /** The workers that take part, and their lanes; at least 0. */
   int workers;
@@ -72,8 +71,6 @@ abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
     this.options = settings.options();
     this.state = state;
     this.lastStep = settings.lastStep();
-    this.peers = new AllReduceMembership(settings, state.parameters().length);
-    this.choice = new ReductionChoice(options.shards(), state.parameters().length);
     this.noticeNanos = nowNanos;
     this.effects = effects;
     this.suspensions = new WorkerSuspensionPolicy(options.limits().stepTimeout());

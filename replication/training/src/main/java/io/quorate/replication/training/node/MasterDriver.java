@@ -75,7 +75,7 @@ public final class MasterDriver {
   private final Scope loop;
   private final StepReductionDriver reductionDriver;
   private final CheckpointRequestHandler checkpoints;
-  private final MasterSettings settings;
+  private final MasterPlan plan;
   private final Optional<BestCheckpointSelector> best;
   private final CompletableFuture<TrainingReport> report = new CompletableFuture<>();
   private final TreeMap<Long, Request> requests = new TreeMap<>();
@@ -85,7 +85,6 @@ public final class MasterDriver {
   /** Completes once the core exists and the endpoint is open. */
   private final CompletableFuture<Void> leading = new CompletableFuture<>();
 
-  private TrainingRequestSender sender;
   private long lastRequest;
   private volatile long stepsDone;
   private Optional<MasterCore.Completed> completed = Optional.empty();
@@ -129,15 +128,7 @@ public final class MasterDriver {
         new StepReductionDriver(
             loop, environment, plan, saver, this::nowNanos, this::stepIfLeading);
     this.checkpoints = new CheckpointRequestHandler(environment, loop, saver, plan.optimizer());
-    this.settings =
-        new MasterSettings(
-            plan.term(),
-            options,
-            plan.run().steps(),
-            plan.modelEvery(),
-            saver.saves(),
-            plan.bufferBytes(),
-            plan.amongWorkers());
+    this.plan = plan;
     this.best =
         plan.validation()
             .map(
@@ -284,7 +275,17 @@ public final class MasterDriver {
       return;
     }
     long first = state.step();
-    log.info("training started job={} term={} step={}", options.job(), settings.term(), first);
+    log.info("training started job={} term={} step={}", options.job(), plan.term(), first);
+    MasterSettings settings =
+        new MasterSettings(
+            plan.term(),
+            options,
+            plan.run().steps(),
+            plan.modelEvery(),
+            saver.saves(),
+            plan.bufferBytes(),
+            plan.amongWorkers(),
+            saver.order());
     core = new MasterCore(settings, state, nowNanos());
     Handler handler =
         new Handler() {
@@ -320,14 +321,15 @@ public final class MasterDriver {
       return;
     }
     channel = opened;
-    sender = new TrainingRequestSender(environment, opened, options);
+    reductionDriver.open(
+        new TrainingRequestSender(environment, loop, opened, options), saver.order(), host);
     reporter.begin(view, step);
     best.ifPresent(BestCheckpointSelector::resume);
     step(new MasterCore.Numbered(runOfWorkers));
     saver.keptData().map(MasterCore.Resumed::new).ifPresent(this::step);
     checkpoints.open(this::step);
     leading.complete(null);
-    host.open(opened);
+    host.open(opened, core);
     if (finishing) {
       step(new MasterCore.Finish(nowNanos()));
     }
@@ -353,7 +355,8 @@ public final class MasterDriver {
       request.refuse(e.getMessage());
       return;
     }
-    if (host.takes(request, message)) {
+    if (message instanceof PeerMessage.OfRound && host.worker().isPresent()) {
+      host.worker().get().serve(request, message);
       return;
     }
     host.heard(request.from());
@@ -417,7 +420,7 @@ public final class MasterDriver {
     } else if (effect instanceof MasterCore.Dismissed) {
       dismissed = true;
       reportIfDone();
-    } else if (!reductionDriver.perform(effect, sender)) {
+    } else if (!reductionDriver.perform(effect)) {
       if (effect instanceof MasterCore.Joined joined) {
         saver.trainsWith(joined.data());
         host.joined(joined.worker());

@@ -7,26 +7,28 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.BulkTraffic;
 import io.quorate.core.remote.RangeCopy;
-import io.quorate.core.remote.SegmentWindow;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.AllReduceMembership;
 import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobDescription;
-import io.quorate.replication.training.core.ParameterSegmentLayout;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -68,6 +70,7 @@ final class MasterLink {
   /** Set before the first request. */
   private TrainingRequestSender sender;
 
+  private Optional<WorkerHost> host;
   private Executor dataThread;
   private Environment environment;
 
@@ -76,15 +79,16 @@ final class MasterLink {
 
   private RangeCopy uploads;
   private RangeCopy downloads;
-  private SegmentWindow relayWindow;
+  private RangeCopy relayed;
 
   /** True if the master understands {@link PeerMessage}. */
   private boolean offered;
 
-  /** The number of the newest roster that was requested in this term, or 0; and its members. */
-  private int rosterNumber;
+  /** The last commit that this worker would have applied if it had had the optimizer's state. */
+  private Optional<PeerMessage.Commit> missed = Optional.empty();
 
-  private CompletableFuture<PeerMessage.Roster> roster;
+  /** The roster of the last committed step, whose members pass on the next parameters. */
+  private Optional<PeerMessage.Roster> relays = Optional.empty();
 
   /** The time of the master's last answer, and of the last warning about its silence. */
   private long heardNanos;
@@ -128,25 +132,17 @@ final class MasterLink {
   }
 
   /** Sends all requests through {@code sender}. */
-  void open(Environment environment, TrainingRequestSender sender) {
+  void open(Environment environment, TrainingRequestSender sender, Optional<WorkerHost> host) {
+    this.host = host;
     this.sender = sender;
     this.dataThread = environment.blockingExecutor("training-data");
     this.environment = environment;
-    this.relayWindow =
-        new SegmentWindow(environment, scope, "training.relays", ParameterSegmentLayout.HOPS);
-  }
-
-  Scope scope() {
-    return scope;
+    this.relayed =
+        RangeCopy.ofArrays(environment, scope, NodeId.of("training.relays"), () -> false);
   }
 
   TrainingRequestSender sender() {
     return sender;
-  }
-
-  /** The window for parameters that arrive by a roster. */
-  SegmentWindow relayWindow() {
-    return relayWindow;
   }
 
   /** The number of times that this worker has joined a master. */
@@ -280,9 +276,9 @@ final class MasterLink {
       data.commit();
       offered = false;
       welcomed.complete(null);
-      rosterNumber = 0;
       // The master has released this worker's shards, and may have changed the history.
       residuals.clear();
+      relays = Optional.empty();
       model = SharedModel.none();
     } else {
       throw new TrainingException("master " + leader + " has an outdated term");
@@ -298,12 +294,12 @@ final class MasterLink {
   }
 
   private CompletableFuture<Void> offer() {
-    return ask(new PeerMessage.Offer(term, sender.advertised()))
+    boolean replicates = AllReduceMembership.isPossible(options, parameters);
+    return ask(new PeerMessage.Offer(term, sender.advertised(), replicates))
         .handle(
             (answer, failure) -> {
               offered = answer instanceof TrainingMessage.Taken;
-              // Masters up to e35e56a9 refuse the request. After a lost answer, the worker joins
-              // again.
+              // A master of 0.3.0 refuses replicas. After a lost answer, the worker joins again.
               if (failure != null
                   && !(FailureInspector.cause(failure) instanceof RefusedException)) {
                 leave();
@@ -312,30 +308,26 @@ final class MasterLink {
             });
   }
 
-  /**
-   * Hands over held results and residuals, and tells the master, if there is one, that this worker
-   * stops.
-   */
-  CompletableFuture<TrainingMessage> sayGoodBye(HeldResultStore held) {
+  /** Hands over the residuals, and tells the master, if there is one, that this worker stops. */
+  CompletableFuture<TrainingMessage> sayGoodBye() {
     CompletableFuture<?> handed =
-        offered && (options.codec().isStateful() || !held.isEmpty())
-            ? ask(new PeerMessage.Leaving(term)).thenCompose(answer -> handOver(answer, held))
+        offered && options.codec().isStateful()
+            ? ask(new PeerMessage.Leaving(term)).thenCompose(this::handOver)
             : CompletableFuture.completedFuture(null);
     // Without the residuals, the master returns to its last anchor and reports that.
     return handed.handle((done, failure) -> new TrainingMessage.Leave(term)).thenCompose(this::ask);
   }
 
-  private CompletableFuture<?> handOver(TrainingMessage answer, HeldResultStore held) {
+  private CompletableFuture<?> handOver(TrainingMessage answer) {
     CompletableFuture<?> all = CompletableFuture.completedFuture(null);
     if (answer instanceof PeerMessage.Handover wanted) {
       for (TrainingMessage.Work work : wanted.residuals()) {
         all =
             all.thenCompose(
                 done ->
-                    held.find(work.term(), work.step(), work.shard())
-                        .or(
-                            () ->
-                                residuals.find(work.step(), work.shard()).map(ShardComputer::dense))
+                    residuals
+                        .find(work.step(), work.shard())
+                        .map(ShardComputer::dense)
                         .map(result -> deliver(work, result, () -> true, () -> {}))
                         .orElseGet(() -> CompletableFuture.completedFuture(false)));
       }
@@ -373,59 +365,136 @@ final class MasterLink {
             });
   }
 
-  /** The members of a roster. Fails if the master has a newer one. */
-  CompletableFuture<PeerMessage.Roster> roster(int number) {
-    if (number != rosterNumber || roster.isCompletedExceptionally()) {
-      rosterNumber = number;
-      roster = ask(new PeerMessage.AskRoster(term, number)).thenApply(this::meet);
-    }
-    return roster;
-  }
-
-  private PeerMessage.Roster meet(TrainingMessage answer) {
-    if (!(answer instanceof PeerMessage.Roster found) || found.members().isEmpty()) {
-      throw new OverException("the roster has changed");
-    }
-    sender.meet(found);
-    return found;
-  }
-
-  /** The shortest round trip to the master. */
-  long shortestNanos() {
-    return joinedTo.map(sender::shortestNanos).orElse(0L);
-  }
-
-  boolean hasModelAfter(long version) {
-    return model.isAfter(term, version);
-  }
-
   /**
-   * The parameters of a version of the state; several lanes share one transfer. Fails with {@link
-   * OverException} if they are no longer needed. To be released when they have been used.
+   * The parameters of a version; several lanes share one transfer. Fails with {@link OverException}
+   * if they are no longer needed. To be released when they have been used.
    *
-   * @param roster the workers that relay the parameters; 0 for none
+   * @param inRound true if the workers add the gradients of this step
    * @param supplied the parameters, if they have come with a task
    */
-  SharedModel model(long version, int roster, Optional<ByteArraySlice> supplied) {
+  SharedModel model(long version, boolean inRound, Optional<ByteArraySlice> supplied) {
     if (!model.isOf(term, version)) {
+      // Only a worker that keeps pace fetches the optimizer's state, which is larger.
+      int count =
+          missed
+              .filter(last -> inRound && last.round().step() + 1 == version)
+              .map(PeerMessage.Commit::slots)
+              .orElse(0);
       float[] room = model.isFree() ? model.values() : new float[parameters];
-      CompletableFuture<float[]> arrived = new CompletableFuture<>();
-      model = new SharedModel(term, version, room, arrived);
-      model.arriveBy(roster);
-      supplied
-          .<CompletableFuture<?>>map(floats -> take(floats, room))
-          .orElseGet(() -> fetch(version, roster, model))
-          .whenComplete(
-              (done, failure) -> {
-                if (failure == null) {
-                  arrived.complete(room);
-                } else {
-                  arrived.completeExceptionally(failure);
-                }
-              });
+      float[][] slots = new float[count][parameters];
+      List<NodeId> owners = inRound ? owners(version) : List.of();
+      CompletableFuture<float[]> first =
+          supplied
+              .map(floats -> take(floats, room))
+              .orElseGet(
+                  () ->
+                      owners.isEmpty()
+                          ? copy(version, inRound, room)
+                          : fetchSlices(version, owners, true, room));
+      CompletableFuture<float[]> arrived =
+          owners.isEmpty()
+              ? first
+              : first.thenCompose(
+                  own ->
+                      fetchSlices(version, owners, false, room)
+                          .exceptionallyCompose(failure -> fetch(version, 0, room)));
+      for (int i = 0; i < count; i++) {
+        int slot = i;
+        arrived = arrived.thenCompose(before -> fetch(version, 1 + slot, slots[slot]));
+      }
+      model = new SharedModel(term, version, room, slots, arrived.thenApply(all -> room));
+      model.relayAfter(first);
     }
     model.use();
     return model;
+  }
+
+  void committed(PeerMessage.Roster roster) {
+    relays = Optional.of(roster);
+  }
+
+  /** The workers that each pass on one slice of {@code version}; empty if there are too few. */
+  private List<NodeId> owners(long version) {
+    return relays
+        .filter(last -> last.round().step() + 1 == version && last.members().size() > 2)
+        .stream()
+        .flatMap(last -> last.members().stream().map(PeerMessage.Member::id))
+        .toList();
+  }
+
+  private RangeCopy.Range slice(int owner, int owners) {
+    return new RangeCopy.Range(
+        Float.BYTES * ((long) parameters * owner / owners),
+        Float.BYTES * (parameters * (owner + 1L) / owners));
+  }
+
+  /**
+   * Fetches this worker's {@code own} slice from the master, or else the others from their owners.
+   */
+  private CompletableFuture<float[]> fetchSlices(
+      long version, List<NodeId> owners, boolean own, float[] into) {
+    int self = owners.indexOf(sender.self());
+    List<Integer> wanted =
+        IntStream.range(own ? 0 : 1, own ? 1 : owners.size())
+            .mapToObj(i -> (self + i) % owners.size())
+            .toList();
+    List<RangeCopy.Range> ranges = wanted.stream().map(i -> slice(i, owners.size())).toList();
+    return transfer(
+            own ? downloads : relayed,
+            ranges,
+            () -> own,
+            pieces(
+                version,
+                0,
+                into,
+                (piece, request) ->
+                    own
+                        ? ask(request)
+                        : sender.ask(owners.get(wanted.get(piece.range())), request)))
+        .thenApply(done -> into);
+  }
+
+  /** Answers another worker's request for a part of this worker's slice. */
+  CompletableFuture<byte[]> relay(TrainingMessage.Fetch fetch) {
+    List<NodeId> owners = owners(fetch.version());
+    RangeCopy.Range own =
+        slice(Math.max(0, owners.indexOf(sender.self())), Math.max(1, owners.size()));
+    long from = (long) Float.BYTES * fetch.from();
+    if (owners.isEmpty()
+        || fetch.term() != term
+        || model.isAfter(fetch.version())
+        || from < own.from()
+        || from + (long) Float.BYTES * fetch.count() > own.to()) {
+      return CompletableFuture.failedFuture(
+          new RefusedException("worker " + sender.self() + " does not relay " + fetch));
+    }
+    SharedModel shared = model(fetch.version(), true, Optional.empty());
+    return shared
+        .slice()
+        .thenApply(
+            arrived ->
+                TrainingMessage.Floats.encode(
+                    shared.values(),
+                    fetch.from(),
+                    fetch.count(),
+                    fetch.order(),
+                    sender.channel()::array))
+        .whenComplete((bytes, failure) -> shared.release());
+  }
+
+  /** Takes the committed step by {@code apply} if this worker has the whole state before it. */
+  CompletableFuture<?> advance(
+      PeerMessage.Commit commit, BiFunction<float[], float[][], CompletableFuture<float[]>> apply) {
+    long step = commit.round().step();
+    float[][] slots = model.slots();
+    if (!model.isOf(term, step) || !model.arrived().isDone() || slots.length != commit.slots()) {
+      missed = Optional.of(commit);
+      return CompletableFuture.allOf();
+    }
+    // A cancelled gradient may still be reading the parameters.
+    float[] room = model.isFree() ? model.values() : model.values().clone();
+    model = new SharedModel(term, step + 1, room, slots, apply.apply(room, slots));
+    return model.arrived();
   }
 
   /**
@@ -448,65 +517,68 @@ final class MasterLink {
     }
   }
 
-  private CompletableFuture<Void> take(ByteArraySlice floats, float[] into) {
+  private CompletableFuture<float[]> take(ByteArraySlice floats, float[] into) {
     return CompletableFuture.<TrainingMessage>completedFuture(new TrainingMessage.Floats(floats))
-        .thenAccept(answer -> TrainingRequestSender.floats(answer, parameters).toFloats(into, 0));
+        .thenAccept(
+            answer ->
+                TrainingRequestSender.content(answer, Float.BYTES * parameters).toFloats(into, 0))
+        .thenApply(copied -> into);
   }
 
-  private CompletableFuture<?> fetch(long version, int roster, SharedModel into) {
-    if (roster == 0) {
-      return fetch(version, 0, into.values());
-    }
-    return roster(roster)
-        .<CompletableFuture<?>>handle(
-            (members, failure) -> {
-              int self = failure == null ? members.indexOf(sender.self()) : -1;
-              return self >= 0
-                  ? new ModelFetch(this, members, self, version, into).run()
-                  : fetch(version, 0, into.values());
-            })
-        .thenCompose(fetching -> fetching.thenRun(() -> {}));
+  /** Copies the parameters straight from this node's master, if a round makes that safe. */
+  private CompletableFuture<float[]> copy(long version, boolean inRound, float[] into) {
+    return host.filter(any -> inRound)
+        .flatMap(master -> master.parameters(version))
+        .map(
+            own ->
+                scope.<float[]>blocking(dataThread, () -> FloatBuffer.wrap(into).put(own).array()))
+        .orElseGet(() -> fetch(version, 0, into));
   }
 
+  /** Fetches a vector from the master; see {@link TrainingMessage.Fetch}. */
   private CompletableFuture<float[]> fetch(long version, int vector, float[] into) {
-    return fetch(new PeerMessage.Segment(version, 0, parameters), vector, into)
+    return transfer(
+            downloads,
+            List.of(slice(0, 1)),
+            () -> true,
+            pieces(version, vector, into, (piece, request) -> ask(request)))
         .thenApply(done -> into);
   }
 
-  /**
-   * Fetches a range of a vector from the master.
-   *
-   * @param vector 0 for the parameters, 1 + s for the residual of shard s
-   */
-  CompletableFuture<Void> fetch(PeerMessage.Segment range, int vector, float[] into) {
+  /** Copies each piece of a vector from the answer of {@code source}. */
+  private Function<RangeCopy.Piece, CompletableFuture<Void>> pieces(
+      long version,
+      int vector,
+      float[] into,
+      BiFunction<RangeCopy.Piece, byte[], CompletableFuture<TrainingMessage>> source) {
     long own = term;
-    return transfer(
-        downloads,
-        (long) Float.BYTES * range.count(),
-        () -> true,
-        piece -> {
-          int from = range.from() + (int) (piece.offset() / Float.BYTES);
-          int count = piece.bytes() / Float.BYTES;
-          ByteOrder order = offered ? ByteOrder.LITTLE_ENDIAN : ByteOrder.BIG_ENDIAN;
-          return ask(new TrainingMessage.Fetch(own, range.step(), vector, from, count, order))
-              .thenAccept(
-                  answer -> {
-                    if (!(answer instanceof TrainingMessage.Floats)) {
-                      throw new OverException("version " + range.step() + " is over");
-                    }
-                    put(answer, from, count, order, into);
-                  });
-        });
+    return piece -> {
+      int from = (int) (piece.offset() / Float.BYTES);
+      int count = piece.bytes() / Float.BYTES;
+      ByteOrder order = offered ? ByteOrder.LITTLE_ENDIAN : ByteOrder.BIG_ENDIAN;
+      return source
+          .apply(
+              piece, new TrainingMessage.Fetch(own, version, vector, from, count, order).encode())
+          .thenAccept(
+              answer -> {
+                if (!(answer instanceof TrainingMessage.Floats)) {
+                  throw new OverException("version " + version + " is over");
+                }
+                ByteArraySlice floats = TrainingRequestSender.content(answer, piece.bytes());
+                floats.toFloats(into, from, order);
+                sender.channel().recycle(floats.array());
+              });
+    };
   }
 
   /** Moves each piece by {@code move}, and repeats failed pieces while they are {@code wanted}. */
   private CompletableFuture<Void> transfer(
       RangeCopy copy,
-      long bytes,
+      List<RangeCopy.Range> ranges,
       BooleanSupplier wanted,
       Function<RangeCopy.Piece, CompletableFuture<Void>> move) {
     return copy.run(
-        List.of(new RangeCopy.Range(0, bytes)),
+        ranges,
         new RangeCopy.Mover() {
           @Override
           public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] nothing) {
@@ -518,13 +590,6 @@ final class MasterLink {
             return gap.attempts() < MAX_ATTEMPTS && wanted.getAsBoolean() && hasSameLeader();
           }
         });
-  }
-
-  /** Copies the floats of {@code answer}, whose array is then reused. */
-  void put(TrainingMessage answer, int from, int count, ByteOrder order, float[] into) {
-    ByteArraySlice floats = TrainingRequestSender.floats(answer, count);
-    floats.toFloats(into, from, order);
-    sender.channel().recycle(floats.array());
   }
 
   private boolean hasSameLeader() {
@@ -563,7 +628,7 @@ final class MasterLink {
                 }
               });
         };
-    return transfer(uploads, total, wanted, move)
+    return transfer(uploads, List.of(new RangeCopy.Range(0, total)), wanted, move)
         .handle(
             (delivered, failure) -> {
               if (failure != null && !(FailureInspector.cause(failure) instanceof OverException)) {

@@ -1,11 +1,13 @@
 package io.quorate.replication.training.node;
 
+import io.quorate.core.Environment;
 import io.quorate.replication.training.core.VectorBlockRunner;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 
 /**
  * Shares the blocks of a pass between the calling thread and assistant threads. The caller waits
@@ -16,10 +18,20 @@ final class ParallelBlockRunner implements VectorBlockRunner {
   /** Fewer blocks take too little time to wake a thread for them. */
   private static final int MIN_BLOCKS_OF_A_THREAD = 24;
 
+  /** More threads would only compete for the bandwidth of the memory. */
+  private static final int ASSISTANTS = 3;
+
   private final List<Executor> assistants;
 
   ParallelBlockRunner(List<Executor> assistants) {
     this.assistants = assistants;
+  }
+
+  static ParallelBlockRunner of(Environment environment, String job) {
+    return new ParallelBlockRunner(
+        IntStream.range(0, ASSISTANTS)
+            .mapToObj(i -> environment.blockingExecutor("training-add" + i + "-" + job))
+            .toList());
   }
 
   @Override

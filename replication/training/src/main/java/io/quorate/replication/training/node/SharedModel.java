@@ -1,8 +1,5 @@
 package io.quorate.replication.training.node;
 
-import java.util.Map;
-import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -17,27 +14,34 @@ final class SharedModel {
   private final CompletableFuture<float[]> arrived;
   private int users;
 
-  /** The roster by which the parameters arrive; 0 if they come straight from the master. */
-  private int roster;
+  /** The optimizer's state of this version; empty if this worker is no replica. */
+  private final float[][] slots;
 
-  /** The segments that this worker passes on, by their first index, until all have arrived. */
-  private final Map<Integer, CompletableFuture<Void>> relayed = new TreeMap<>();
+  /** Completes once the slice that this worker passes on to others is in {@link #values}. */
+  private CompletableFuture<?> slice;
 
   /**
    * Parameters that are on their way into {@code values}.
    *
    * @param arrived completes when nothing more will be written there
    */
-  SharedModel(long term, long version, float[] values, CompletableFuture<float[]> arrived) {
+  SharedModel(
+      long term,
+      long version,
+      float[] values,
+      float[][] slots,
+      CompletableFuture<float[]> arrived) {
+    this.slots = slots;
     this.term = term;
     this.version = version;
     this.values = values;
     this.arrived = arrived;
+    this.slice = arrived;
   }
 
   /** The placeholder of a worker that has not fetched a model yet; never free. */
   static SharedModel none() {
-    return new SharedModel(-1, -1, new float[0], new CompletableFuture<>());
+    return new SharedModel(-1, -1, new float[0], new float[0][], new CompletableFuture<>());
   }
 
   /** Returns whether these are the parameters of that version, or will be. */
@@ -45,30 +49,20 @@ final class SharedModel {
     return this.term == term && this.version == version && !arrived.isCompletedExceptionally();
   }
 
-  /** Returns whether these are the parameters of a later version in the same term. */
-  boolean isAfter(long term, long version) {
-    return this.term == term && this.version > version;
+  boolean isAfter(long other) {
+    return version > other;
   }
 
-  void arriveBy(int roster) {
-    this.roster = roster;
+  void relayAfter(CompletableFuture<?> ownSlice) {
+    slice = ownSlice;
   }
 
-  /**
-   * Completes once the segment at {@code from} is in {@link #values}. Empty if the parameters
-   * arrive by another roster, under which two workers could wait for each other.
-   */
-  Optional<CompletableFuture<?>> segment(int roster, int from) {
-    if (arrived.isDone()) {
-      return Optional.of(arrived);
-    }
-    return roster == this.roster
-        ? Optional.of(CompletableFuture.anyOf(relayed(from), arrived))
-        : Optional.empty();
+  CompletableFuture<?> slice() {
+    return slice;
   }
 
-  CompletableFuture<Void> relayed(int from) {
-    return relayed.computeIfAbsent(from, unused -> new CompletableFuture<>());
+  float[][] slots() {
+    return slots;
   }
 
   CompletableFuture<float[]> arrived() {

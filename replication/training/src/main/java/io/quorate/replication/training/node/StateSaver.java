@@ -12,8 +12,8 @@ import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.core.RunProvenance;
+import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.TrainingState;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +33,7 @@ final class StateSaver {
 
   private final Optional<CheckpointStore> checkpoints;
   private final TrainingOptions options;
+  private final int parameters;
   private final JobRun run;
   private final JobJournal journal;
   private final Map<String, String> metadata;
@@ -68,8 +69,11 @@ final class StateSaver {
   /** The traits with which the run has trained so far. */
   private ModelTraits traits = ModelTraits.NONE;
 
-  /** True unless the store has a checkpoint of this job, from any of its runs. */
-  private boolean isNewJob = true;
+  /** True unless the state comes from a checkpoint. */
+  private boolean isFresh = true;
+
+  /** False if the run has resumed a checkpoint with chained sums, such as one of 0.3.0. */
+  private boolean allowsTree = true;
 
   private boolean closed;
 
@@ -96,6 +100,7 @@ final class StateSaver {
     this.loop = loop;
     this.announcement = announcement;
     this.onIdle = onIdle;
+    this.parameters = plan.initial().length;
   }
 
   /**
@@ -113,7 +118,7 @@ final class StateSaver {
         .thenCompose(
             newest ->
                 newest.isEmpty()
-                    ? store.list().thenApply(earlier -> begin(fresh, earlier))
+                    ? CompletableFuture.completedFuture(fresh.filled())
                     : StateShardCodec.read(store, newest.get(), metadata, adapt, fresh)
                         .thenCombine(
                             StateShardCodec.dataOf(store, newest.get()),
@@ -123,13 +128,10 @@ final class StateSaver {
                             (state, lineage) -> resume(newest.get(), state, lineage)));
   }
 
-  private TrainingState begin(TrainingState fresh, List<CheckpointInfo> earlier) {
-    isNewJob = earlier.stream().noneMatch(run::isOtherRun);
-    return fresh.filled();
-  }
-
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
-    isNewJob = false;
+    isFresh = false;
+    allowsTree =
+        checkpoint.shards().stream().anyMatch(its -> its.name().equals(StateShardCodec.ORDER));
     keepsData = !run.isOtherRun(checkpoint);
     traits = keepsData ? ModelTraits.in(itsData) : ModelTraits.NONE;
     data = itsData;
@@ -145,6 +147,11 @@ final class StateSaver {
     return state;
   }
 
+  /** The order of the run's additions, once its state has been read. */
+  ShardSumTree order() {
+    return ShardSumTree.of(options, ShardSumTree.isChained(options, parameters, allowsTree));
+  }
+
   /** The lineage of the model after {@code step}. A model that is saved again keeps its own. */
   RunProvenance lineage(long step) {
     return step == resumedStep ? resumed : journal.lineage(data, resumed);
@@ -158,7 +165,7 @@ final class StateSaver {
   /** The reason why the model of a worker with {@code description} does not fit the run. */
   Optional<String> refusal(String description) {
     return ModelTraits.in(description)
-        .refusal(traits, isNewJob, metadata.get(StateShardCodec.OPTIMIZER));
+        .refusal(traits, isFresh, metadata.get(StateShardCodec.OPTIMIZER));
   }
 
   /** A worker with the data {@code itsData} takes part. */
@@ -263,8 +270,8 @@ final class StateSaver {
           .save(
               save.step(),
               run.mark(StateShardCodec.metadataOf(save.state(), metadata)),
-              StateShardCodec.withLineage(
-                  StateShardCodec.shards(save.state(), data), lineage(save.step())),
+              StateShardCodec.withRun(
+                  StateShardCodec.shards(save.state(), data), lineage(save.step()), order()),
               SaveProgress.NONE)
           .thenCompose(info -> journal.saved(info).thenApply(recorded -> info))
           .whenCompleteAsync((saved, problem) -> saved(save, saved, problem, outcome), loop);

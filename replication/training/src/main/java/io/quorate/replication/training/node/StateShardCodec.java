@@ -12,6 +12,7 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.JobDescription;
 import io.quorate.replication.training.core.OptimizerTuning;
 import io.quorate.replication.training.core.RunProvenance;
+import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.StateAdapter;
 import io.quorate.replication.training.core.TrainingState;
 import java.io.ByteArrayOutputStream;
@@ -35,7 +36,8 @@ import java.util.concurrent.CompletableFuture;
  * big-endian int64 for each shard. The metadata names the job. From release 0.2 on, {@code data}
  * describes the training data in UTF-8, if the workers did so; release 0.1 ignores it. A job whose
  * optimizer has changed also has the shard {@code tuning}: see {@link OptimizerTuning}. A job on a
- * cluster adds the shard {@code lineage}: see {@link RunProvenance}.
+ * cluster adds the shard {@code lineage}: see {@link RunProvenance}. The shard {@code order}, with
+ * the single byte 1, marks a run whose {@link ShardSumTree} is not chained; 0.3.0 ignores it.
  */
 public final class StateShardCodec {
   private static final String JOB = "job";
@@ -43,6 +45,7 @@ public final class StateShardCodec {
   private static final String CLOCKS = "clocks";
   private static final String DATA = "data";
   private static final String LINEAGE = "lineage";
+  static final String ORDER = "order";
   private static final String TUNING = "tuning";
   private static final String SLOT = "slot-";
   private static final String RESIDUAL = "residual-";
@@ -141,9 +144,12 @@ public final class StateShardCodec {
         .sum();
   }
 
-  static Map<String, ShardSource> withLineage(
-      Map<String, ShardSource> shards, RunProvenance lineage) {
+  static Map<String, ShardSource> withRun(
+      Map<String, ShardSource> shards, RunProvenance lineage, ShardSumTree order) {
     Map<String, ShardSource> all = new TreeMap<>(shards);
+    if (!order.chained()) {
+      all.put(ORDER, ShardSource.of(new byte[] {1}));
+    }
     if (!lineage.equals(RunProvenance.NONE)) {
       all.put(LINEAGE, ShardSource.of(lineage.encode()));
     }
@@ -200,7 +206,7 @@ public final class StateShardCodec {
     Set<String> names = new TreeSet<>(same ? shards(like, "").keySet() : Set.of());
     checkpoint.shards().stream()
         .map(ShardInfo::name)
-        .filter(name -> same ? name.equals(TUNING) : !name.equals(DATA) && !name.equals(LINEAGE))
+        .filter(name -> same ? name.equals(TUNING) : !Set.of(DATA, LINEAGE, ORDER).contains(name))
         .forEach(names::add);
     for (String name : names) {
       if (name.equals(CLOCKS) || name.equals(TUNING)) {

@@ -1,17 +1,21 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
-import io.quorate.core.remote.SegmentWindow;
 import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.MasterCore;
-import io.quorate.replication.training.core.ParameterSegmentLayout;
+import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardResult;
+import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.StepReducer;
+import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingState;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -19,14 +23,14 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Performs the effects that add results and apply the optimizer. Owned by the master's event loop.
  */
 final class StepReductionDriver {
-  /** More threads would only compete for the bandwidth of the memory. */
-  private static final int ASSISTANTS = 3;
+  private static final Logger log = LoggerFactory.getLogger(StepReductionDriver.class);
 
   private final Scope scope;
   private final Executor thread;
@@ -36,12 +40,23 @@ final class StepReductionDriver {
   private final Consumer<MasterCore.Input> core;
   private final int parameters;
   private final long bufferBytes;
-  private final SegmentWindow window;
+  private final int checkpointEvery;
+  private TrainingRequestSender sender;
+  private ShardSumTree order;
+  private WorkerHost host;
 
   /** A step that waits until its state is saved, because a copy would be too large. */
   private Optional<MasterCore.Reduce> deferred = Optional.empty();
 
-  private Optional<GradientSumFetch> gathering = Optional.empty();
+  /** The last exchange, unless the master has added results since. */
+  private Optional<PeerMessage.Roster> roster = Optional.empty();
+
+  private Optional<SumExchange> exchange = Optional.empty();
+
+  /** The array for the totals of exchanges, and the last total, which may be in another array. */
+  private float[] room = {};
+
+  private float[] total = {};
 
   /** Creates the driver; {@code core} receives the outcomes on the loop. */
   StepReductionDriver(
@@ -55,26 +70,28 @@ final class StepReductionDriver {
     // Separate threads for each job: its optimizer may block without delaying other jobs.
     String job = plan.options().job();
     this.thread = environment.blockingExecutor("training-reduce-" + job);
-    List<Executor> assistants =
-        IntStream.range(0, ASSISTANTS)
-            .mapToObj(i -> environment.blockingExecutor("training-add" + i + "-" + job))
-            .toList();
     this.reducer =
         new StepReducer(
-            plan.options().codec(), plan.optimizer(), new ParallelBlockRunner(assistants));
+            plan.options().codec(), plan.optimizer(), ParallelBlockRunner.of(environment, job));
     this.saver = saver;
     this.clock = clock;
     this.core = core;
     this.parameters = plan.initial().length;
     this.bufferBytes = plan.bufferBytes();
-    this.window =
-        new SegmentWindow(environment, scope, "training.sums", ParameterSegmentLayout.HOPS);
+    this.checkpointEvery = plan.options().limits().checkpointEvery();
+  }
+
+  void open(TrainingRequestSender sender, ShardSumTree order, WorkerHost host) {
+    this.sender = sender;
+    this.order = order;
+    this.host = host;
+    reducer.addBy(order);
   }
 
   /** Performs {@code effect} if it belongs to a reduction, and returns whether it does. */
-  boolean perform(MasterCore.Effect effect, TrainingRequestSender sender) {
+  boolean perform(MasterCore.Effect effect) {
     if (effect instanceof MasterCore.Accumulate add) {
-      deferred = Optional.empty();
+      close();
       run(
           add.number(),
           List.of(add.result()),
@@ -92,9 +109,9 @@ final class StepReductionDriver {
           () -> Optional.of(reducer.applyEach(each.state(), each.results())));
     } else if (effect instanceof MasterCore.Gather gather) {
       deferred = Optional.empty();
-      gather(gather, sender);
+      gather(gather.roster());
     } else if (effect instanceof MasterCore.StopGather) {
-      gathering.ifPresent(GradientSumFetch::stop);
+      close();
     } else {
       return false;
     }
@@ -114,47 +131,89 @@ final class StepReductionDriver {
     }
     deferred = Optional.empty();
     boolean inUse = saving || reduce.anchor();
+    Optional<PeerMessage.Roster> members = roster;
+    float[] sum = total;
     run(
         reduce.number(),
         List.of(),
         () ->
             reducer.isSpoiled(reduce.number())
                 ? Optional.empty()
-                : Optional.of(reducer.finish(reduce, inUse)));
+                : Optional.of(
+                    members.isEmpty()
+                        ? reducer.finish(reduce, inUse)
+                        : reducer.commit(
+                            reduce,
+                            inUse,
+                            sum,
+                            settings -> commit(members.get(), reduce, settings))));
   }
 
-  private void gather(MasterCore.Gather gather, TrainingRequestSender sender) {
-    long number = gather.number();
-    GradientSumFetch.Sink sink =
-        new GradientSumFetch.Sink() {
-          @Override
-          public void segment(int from, ByteArraySlice floats) {
-            core.accept(new MasterCore.Transferred(number, floats.length(), clock.getAsLong()));
-            run(
-                number,
-                List.of(),
-                () -> {
-                  reducer.put(number, parameters, from, floats);
-                  sender.channel().recycle(floats.array());
-                  return Optional.empty();
-                });
-          }
+  /** Lets the replicas take the step while the master takes it. Runs on the reducer's thread. */
+  private void commit(PeerMessage.Roster members, MasterCore.Reduce reduce, byte[] settings) {
+    TrainingState state = reduce.state();
+    boolean checks = state.step() % checkpointEvery == 0 && settings.length > 0;
+    int checksum = checks ? TrainingState.checksum(state.parameters(), state.slots()) : 0;
+    byte[] commit =
+        new PeerMessage.Commit(
+                members.round(),
+                reduce.weight(),
+                state.slots().length,
+                checksum,
+                ByteArraySlice.of(settings))
+            .encode();
+    // This node's own worker needs no second copy of the optimizer's state.
+    for (PeerMessage.Member member : members.members()) {
+      if (!member.id().equals(sender.self())) {
+        scope.execute(
+            () ->
+                sender
+                    .askPatiently(member.id(), commit)
+                    .exceptionally(StepReductionDriver::missed));
+      }
+    }
+  }
 
-          @Override
-          public void complete() {
-            core.accept(new MasterCore.Gathered(number));
-          }
+  private static TrainingMessage missed(Throwable failure) {
+    log.debug("commit not confirmed, the worker may have to fetch the state", failure);
+    return new TrainingMessage.Stale();
+  }
 
-          @Override
-          public void fail(String reason) {
-            core.accept(new MasterCore.GatherFailed(number, reason, clock.getAsLong()));
-          }
-        };
-    int owners = gather.roster().members().size();
-    ParameterSegmentLayout segments =
-        ParameterSegmentLayout.of(parameters, owners, (gather.holders().size() - 1) / owners + 1);
-    gathering = Optional.of(new GradientSumFetch(sender, gather, segments, window, sink));
-    gathering.get().begin();
+  private void gather(PeerMessage.Roster members) {
+    roster = Optional.of(members);
+    sender.meet(members);
+    byte[] message = members.encode();
+    List<CompletableFuture<?>> parts = new ArrayList<>();
+    members.members().forEach(member -> parts.add(sender.askPatiently(member.id(), message)));
+    boolean hosted =
+        members.members().stream().anyMatch(member -> member.id().equals(sender.self()));
+    if (!hosted) {
+      room = room.length == parameters ? room : new float[parameters];
+      exchange = Optional.of(new SumExchange(sender, order));
+      exchange.get().begin(members, Map.of(), room);
+      parts.add(exchange.get().done());
+    }
+    long number = members.round().number();
+    CompletableFuture<?> all = CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new));
+    // The first failure counts at once, since other members may wait for the failed one.
+    parts.forEach(
+        part ->
+            part.whenComplete(
+                (done, failure) ->
+                    Optional.ofNullable(failure).ifPresent(all::completeExceptionally)));
+    all.thenApply(done -> hosted ? host.worker().orElseThrow().total(members.round()) : room)
+        .whenComplete(
+            (sum, failure) -> {
+              if (failure != null) {
+                String cause =
+                    "the exchange has failed: "
+                        + FailureInspector.text(FailureInspector.cause(failure));
+                core.accept(new MasterCore.GatherFailed(number, cause, clock.getAsLong()));
+              } else if (roster.equals(Optional.of(members))) {
+                total = sum;
+                core.accept(new MasterCore.Gathered(number, clock.getAsLong()));
+              }
+            });
   }
 
   /**
@@ -202,8 +261,13 @@ final class StepReductionDriver {
         .exceptionally(refused -> report.get());
   }
 
+  /** Ends the present exchange, and frees its memory. */
   void close() {
     deferred = Optional.empty();
-    gathering.ifPresent(GradientSumFetch::stop);
+    roster = Optional.empty();
+    exchange.ifPresent(last -> last.stop(new RefusedException("the round is over")));
+    exchange = Optional.empty();
+    room = new float[0];
+    total = room;
   }
 }

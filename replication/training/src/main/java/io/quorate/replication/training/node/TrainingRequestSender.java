@@ -2,8 +2,10 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RequestTimeouts;
+import io.quorate.core.remote.SegmentWindow;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Transport;
 import io.quorate.replication.training.TrainingException;
@@ -32,11 +34,15 @@ final class TrainingRequestSender {
   private final Transport transport;
   private final RequestTimeouts timeouts;
   private final Duration stepTimeout;
+  private final SegmentWindow window;
+  private List<PeerMessage.Member> met = List.of();
 
   /** The other members of the newest roster. */
   private Set<NodeId> suggested = new TreeSet<>();
 
-  TrainingRequestSender(Environment environment, PeerChannel channel, TrainingOptions options) {
+  TrainingRequestSender(
+      Environment environment, Scope scope, PeerChannel channel, TrainingOptions options) {
+    this.window = new SegmentWindow(environment, scope, "training.sums", SumExchange.MIN_WAVES);
     this.transport = environment.transport();
     this.channel = channel;
     this.stepTimeout = options.limits().stepTimeout();
@@ -56,13 +62,16 @@ final class TrainingRequestSender {
     return transport.advertised().toString();
   }
 
-  /** The shortest round trip to {@code peer} so far; 0 before its first answer. */
-  long shortestNanos(NodeId peer) {
-    return timeouts.shortestNanos(peer);
+  SegmentWindow window() {
+    return window;
   }
 
   /** Makes the members of {@code roster} reachable, in place of those of the last roster. */
   void meet(PeerMessage.Roster roster) {
+    if (roster.members().equals(met)) {
+      return;
+    }
+    met = roster.members();
     Set<NodeId> members = new TreeSet<>();
     for (PeerMessage.Member member : roster.members()) {
       if (!member.id().equals(self())) {
@@ -76,11 +85,9 @@ final class TrainingRequestSender {
     suggested = members;
   }
 
-  /** Sends a request for a segment, whose caller judges the progress of the whole transfer. */
-  CompletableFuture<TrainingMessage> askPatiently(NodeId to, PeerMessage message) {
-    return channel
-        .requestAdmitted(to, message.encode(), stepTimeout)
-        .thenApply(TrainingMessage::decode);
+  /** Sends a request of an exchange, whose progress the master judges as a whole. */
+  CompletableFuture<TrainingMessage> askPatiently(NodeId to, byte[] message) {
+    return channel.requestAdmitted(to, message, stepTimeout).thenApply(TrainingMessage::decode);
   }
 
   CompletableFuture<TrainingMessage> ask(NodeId to, byte[] message) {
@@ -89,23 +96,11 @@ final class TrainingRequestSender {
         .thenApply(TrainingMessage::decode);
   }
 
-  /** The content of an answer that should be {@link TrainingMessage.Floats}. */
-  static ByteArraySlice content(TrainingMessage answer) {
-    if (answer instanceof TrainingMessage.Floats floats) {
+  /** The content of an answer that should be {@link TrainingMessage.Floats} of {@code bytes}. */
+  static ByteArraySlice content(TrainingMessage answer, int bytes) {
+    if (answer instanceof TrainingMessage.Floats floats && floats.content().length() == bytes) {
       return floats.content();
     }
-    throw answer instanceof TrainingMessage.Stale
-        ? new MasterLink.OverException("the step is over")
-        : new TrainingException("a request for data was answered with " + answer);
-  }
-
-  /** As {@link #content}, for exactly {@code count} floats. */
-  static ByteArraySlice floats(TrainingMessage answer, int count) {
-    ByteArraySlice content = content(answer);
-    if (content.length() != count * Float.BYTES) {
-      throw new TrainingException(
-          "a request for " + count + " floats was answered with " + content.length() + " bytes");
-    }
-    return content;
+    throw new TrainingException("a request for " + bytes + " bytes was answered with " + answer);
   }
 }

@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.codec.MalformedException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.PeerChannel;
@@ -18,6 +19,7 @@ import io.quorate.replication.training.StagedGradient;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.core.ShardComputer;
+import io.quorate.replication.training.core.TrainingMessage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -31,18 +33,17 @@ public final class WorkerDriver {
 
   private final Scope loop;
   private final MasterLink link;
-  private final HeldResultStore held;
-  private final int parameters;
+  private final GradientPool pool;
   private final List<WorkerLane<?>> lanes = new ArrayList<>();
   private final Environment environment;
   private final CompletableFuture<Void> finished = new CompletableFuture<>();
   private final CompletableFuture<PeerChannel> channel;
 
-  /** False if the channel belongs to this node's master. */
-  private final boolean ownsChannel;
+  /** Present if the channel belongs to this node's master. */
+  private final Optional<WorkerHost> host;
 
   /** Present once the endpoint is open. */
-  private Optional<AllReducePeerService> peers = Optional.empty();
+  private Optional<WorkerReplica> replica = Optional.empty();
 
   private WorkerDriver(
       Environment environment,
@@ -52,27 +53,29 @@ public final class WorkerDriver {
       WorkerData<?> data,
       Leader master) {
     this.environment = environment;
-    this.parameters = parameters;
     EventLoop events = environment.eventLoop("training");
     String name = "worker of job " + options.job();
     this.loop = new Scope(events, environment.clock(), name, this::abandon);
     Executor lookups = environment.blockingExecutor("training-leader-" + options.job());
     LeaderLookup leader = new LeaderLookup(loop, lookups, master.lookup);
     this.link = new MasterLink(loop, options, data, parameters, leader);
-    this.held = new HeldResultStore(MemoryBudget.of(environment), options, parameters, parallelism);
+    this.pool = new GradientPool(MemoryBudget.of(environment), options, parameters, parallelism);
     Handler handler =
         new Handler() {
           @Override
           public void onRequest(Request request) {
-            peers.ifPresentOrElse(
-                service -> service.serve(request), () -> request.refuse("worker is starting"));
+            try {
+              TrainingMessage message = TrainingMessage.decode(request.payload());
+              replica.ifPresentOrElse(
+                  own -> own.serve(request, message), () -> request.refuse("worker is starting"));
+            } catch (MalformedException e) {
+              request.refuse(e.getMessage());
+            }
           }
         };
-    this.ownsChannel = master.host.isEmpty();
+    this.host = master.host;
     this.channel =
-        master
-            .host
-            .map(host -> host.attach(handler))
+        host.map(WorkerHost::channel)
             .orElseGet(() -> JobServiceRegistry.of(environment).open(options, events, handler));
   }
 
@@ -138,15 +141,18 @@ public final class WorkerDriver {
       end(Optional.of(FailureInspector.cause(failure)));
       return;
     }
-    TrainingRequestSender sender = new TrainingRequestSender(environment, opened, link.options());
-    link.open(environment, sender);
-    peers = Optional.of(new AllReducePeerService(link, held, parameters));
-    lanes.forEach(lane -> lane.open(held));
+    TrainingRequestSender sender =
+        new TrainingRequestSender(environment, loop, opened, link.options());
+    link.open(environment, sender, host);
+    WorkerReplica own = new WorkerReplica(environment, loop, link, pool);
+    replica = Optional.of(own);
+    host.ifPresent(master -> master.attach(own));
+    lanes.forEach(lane -> lane.open(own));
   }
 
   /** The environment has closed, and so has this worker. */
   private void abandon() {
-    held.close();
+    pool.close();
     finished.complete(null);
   }
 
@@ -158,11 +164,11 @@ public final class WorkerDriver {
   /** The job is over for this worker. */
   private void end(Optional<Throwable> failure) {
     lanes.forEach(WorkerLane::stop);
-    held.close();
+    pool.close();
     // Another worker of the job may start as soon as this one has finished.
     channel.whenComplete(
         (opened, problem) -> {
-          if (opened != null && ownsChannel) {
+          if (opened != null && host.isEmpty()) {
             opened.close();
           }
         });
@@ -185,13 +191,13 @@ public final class WorkerDriver {
   /** Stops the worker, and completes once it has left the job. Thread-safe. */
   public CompletableFuture<Void> close() {
     CompletableFuture<Void> free =
-        ownsChannel
+        host.isEmpty()
             ? JobServiceRegistry.of(environment).leave(link.options())
             : new CompletableFuture<>();
     loop.execute(
         () -> {
           lanes.forEach(WorkerLane::stop);
-          if (!link.options().codec().isStateful() && held.isEmpty()) {
+          if (!link.options().codec().isStateful()) {
             finished.complete(null);
           }
           free.whenComplete((left, failure) -> finished.complete(null));
@@ -207,11 +213,11 @@ public final class WorkerDriver {
       return;
     }
     // Closes even if the master has not received the message: it detects the departure anyway.
-    link.sayGoodBye(held)
+    link.sayGoodBye()
         .whenComplete(
             (answer, failure) -> {
-              held.close();
-              if (ownsChannel) {
+              pool.close();
+              if (host.isEmpty()) {
                 opened.close();
               }
               free.complete(null);

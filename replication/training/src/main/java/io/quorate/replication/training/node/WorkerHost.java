@@ -2,10 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.remote.PeerChannel;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
-import io.quorate.replication.training.core.PeerMessage;
-import io.quorate.replication.training.core.TrainingMessage;
+import io.quorate.replication.training.core.MasterCore;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -24,8 +21,9 @@ public final class WorkerHost {
   private final Set<NodeId> joined = new TreeSet<>();
 
   private final Set<NodeId> connected = new TreeSet<>();
+  private MasterCore core;
   private volatile boolean hasOthers;
-  private volatile Handler worker = Handler.NONE;
+  private Optional<WorkerReplica> worker = Optional.empty();
   private volatile Runnable listener = () -> {};
 
   WorkerHost(NodeId self) {
@@ -33,7 +31,8 @@ public final class WorkerHost {
   }
 
   /** The master leads, and receives on {@code opened}. */
-  void open(PeerChannel opened) {
+  void open(PeerChannel opened, MasterCore master) {
+    core = master;
     channel = Optional.of(opened);
     listener.run();
   }
@@ -43,10 +42,22 @@ public final class WorkerHost {
     return channel.isPresent();
   }
 
-  /** Passes the requests for a worker to {@code handler}. Thread-safe. */
-  CompletableFuture<PeerChannel> attach(Handler handler) {
-    worker = handler;
+  /** The channel of a master that {@link #isOpen}. Thread-safe. */
+  CompletableFuture<PeerChannel> channel() {
     return CompletableFuture.completedFuture(channel.orElseThrow());
+  }
+
+  Optional<float[]> parameters(long version) {
+    return core.parameters(version);
+  }
+
+  void attach(WorkerReplica replica) {
+    worker = Optional.of(replica);
+  }
+
+  /** The replica of this node's newest worker, which shares the master's loop. */
+  Optional<WorkerReplica> worker() {
+    return worker;
   }
 
   /** Returns whether a worker of another node takes part. Thread-safe. */
@@ -59,19 +70,6 @@ public final class WorkerHost {
    */
   void listen(Runnable action) {
     listener = action;
-  }
-
-  /** Passes {@code request} to the worker if it is part of an all-reduce, and says so. */
-  boolean takes(Request request, TrainingMessage message) {
-    boolean isForWorker =
-        !worker.equals(Handler.NONE)
-            && (message instanceof PeerMessage.Sum
-                || message instanceof PeerMessage.Contribution
-                || message instanceof PeerMessage.Relay);
-    if (isForWorker) {
-      worker.onRequest(request);
-    }
-    return isForWorker;
   }
 
   void joined(NodeId node) {

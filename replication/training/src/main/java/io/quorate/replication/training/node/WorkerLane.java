@@ -6,6 +6,7 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.GradientCodec;
+import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.PeerMessage;
@@ -17,6 +18,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,7 +41,10 @@ final class WorkerLane<B> {
   private final Consumer<Optional<Throwable>> ending;
   private final GradientLaneStages stages;
   private final Executor threads;
-  private HeldResultStore held;
+  private WorkerReplica replica;
+
+  /** The replica's array that this turn uses for its gradient. */
+  private Optional<float[]> borrowed = Optional.empty();
 
   /** The request for the next task, if it has left with the last result. */
   private Optional<MasterLink.EarlyPoll> early = Optional.empty();
@@ -72,8 +77,8 @@ final class WorkerLane<B> {
     this.threads = environment.blockingExecutor("training-" + link.options().job() + "-" + lane);
   }
 
-  void open(HeldResultStore held) {
-    this.held = held;
+  void open(WorkerReplica replica) {
+    this.replica = replica;
     begin();
   }
 
@@ -95,6 +100,8 @@ final class WorkerLane<B> {
 
   private void next(Throwable failure) {
     turns++;
+    borrowed.ifPresent(replica::giveBack);
+    borrowed = Optional.empty();
     current = Optional.empty();
     if (stopped) {
       return;
@@ -146,15 +153,14 @@ final class WorkerLane<B> {
     Work work = task.work();
     current = Optional.of(work);
     keepAlive(work, turns);
-    held.begin(work, link.joins());
-    Optional<ShardComputer.Computed> known = held.find(work.term(), work.step(), work.shard());
-    if (known.isPresent()) {
-      // A result that the master refuses is computed again, instead of being repeated.
-      return task.roster() == 0
-          ? deliver(work, known.get()).thenRun(() -> held.drop(work))
-          : report(work, known.get());
-    }
-    SharedModel model = link.model(task.version(), task.roster(), parameters);
+    return replica
+        .begin(task)
+        .thenCompose(
+            entered -> work(task, link.model(task.version(), task.round() > 0, parameters)));
+  }
+
+  private CompletableFuture<Void> work(TrainingMessage.Task task, SharedModel model) {
+    Work work = task.work();
     return begin(work)
         .thenCompose(begun -> begun ? compute(task, model) : none())
         .whenComplete((result, failure) -> model.release())
@@ -252,7 +258,14 @@ final class WorkerLane<B> {
     GradientCodec residualCodec =
         task.exact() ? GradientCodec.dense() : link.options().codec().residualCodec();
     Optional<GradientCodec> handedIn = Optional.of(residualCodec).filter(any -> task.checkpoint());
-    onThread(() -> computer.compute(work, model, residual, handedIn, () -> !isCurrent(work)))
+    BooleanSupplier cancelled = () -> !isCurrent(work);
+    Optional<float[]> vector = replica.borrow(task);
+    borrowed = vector;
+    onThread(
+            () ->
+                vector.isPresent()
+                    ? computer.compute(work, model, vector.get(), cancelled)
+                    : computer.compute(work, model, residual, handedIn, cancelled))
         .whenComplete(
             (computed, failure) -> {
               if (stopped) {
@@ -278,31 +291,18 @@ final class WorkerLane<B> {
       return CompletableFuture.completedFuture(null);
     }
     ShardComputer.Computed computed = result.get();
-    if (task.roster() != 0 && held.reserve(computed)) {
-      return hold(work, computed).thenCompose(kept -> kept ? report(work, computed) : done());
+    if (borrowed.isEmpty()) {
+      return link.deliver(work, computed, () -> isCurrent(work), () -> early = link.pollAfter(work))
+          .thenRun(() -> {});
     }
-    return deliver(work, computed).thenRun(() -> {});
-  }
-
-  private static CompletableFuture<Void> done() {
-    return CompletableFuture.completedFuture(null);
-  }
-
-  private CompletableFuture<Boolean> deliver(Work work, ShardComputer.Computed result) {
-    return link.deliver(work, result, () -> isCurrent(work), () -> early = link.pollAfter(work));
-  }
-
-  /** Copies a result for which memory is reserved, since the computer reuses its array. */
-  private CompletableFuture<Boolean> hold(Work work, ShardComputer.Computed result) {
-    return onThread(result::copy)
-        .whenComplete((copy, failure) -> held.release(result))
-        .thenApply(copy -> held.put(work, copy));
-  }
-
-  private CompletableFuture<Void> report(Work work, ShardComputer.Computed result) {
-    CompletableFuture<TrainingMessage> told = link.ask(PeerMessage.Held.of(work, result));
+    Loss loss = computed.loss();
+    CompletableFuture<Void> added =
+        replica.report(
+            new PeerMessage.Ready(work, task.round(), loss.sum(), loss.weight(), computed.crc()),
+            borrowed.get());
+    borrowed = Optional.empty();
     early = link.pollAfter(work);
-    return told.thenRun(() -> {});
+    return added;
   }
 
   /** Tells the master that this worker is alive until the turn ends; learns of obsolete work. */

@@ -1,5 +1,6 @@
 package io.quorate.replication.training.optimizer;
 
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.ParameterGroup;
@@ -94,6 +95,33 @@ public final class ParameterGroupOptimizer implements Optimizer {
         parts.stream()
             .map(part -> new Part(part.name, part.tensors, part.optimizer.map(change)))
             .toList());
+  }
+
+  /** Writes the groups for {@link OptimizerCodec}; returns false if one has a user's optimizer. */
+  boolean write(long step, ByteWriter out) {
+    out.int32(size).varint(parts.size());
+    for (Part part : parts) {
+      out.varint(part.tensors.size());
+      part.tensors.forEach(tensor -> out.int32(tensor.length()).int32(tensor.from()));
+      out.bool(part.optimizer.isPresent());
+      if (part.optimizer.isPresent() && !OptimizerCodec.write(part.optimizer.get(), step, out)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  static ParameterGroupOptimizer read(ByteReader in) {
+    ParameterGroupOptimizer groups = new ParameterGroupOptimizer(in.int32(), new ArrayList<>());
+    for (int parts = in.count(1, "groups"); parts > 0; parts--) {
+      List<ParameterLayout.Entry> tensors = new ArrayList<>();
+      for (int left = in.count(1, "tensors"); left > 0; left--) {
+        tensors.add(new ParameterLayout.Entry("", List.of(in.int32()), in.int32()));
+      }
+      Optional<Optimizer> own = in.bool() ? Optional.of(OptimizerCodec.read(in)) : Optional.empty();
+      groups.parts.add(new Part("", tensors, own));
+    }
+    return groups;
   }
 
   /** Sets the gradients of frozen tensors to zero, so that they do not count for a norm. */

@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A master of two workers, which are too few to add the gradients themselves. */
+/** A master of two workers, whose model is too small to add the gradients themselves. */
 class BufferLimitTest {
   @ParameterizedTest
   @CsvSource({"1, 1", "2, 0"})
@@ -22,7 +22,14 @@ class BufferLimitTest {
         TrainingState.initial(options, optimizer, new float[SimulatedJob.PARAMETERS]);
     MasterSettings settings =
         new MasterSettings(
-            1, options, 100, 100, MasterSettings.Saves.NEVER, results * resultBytes, true);
+            1,
+            options,
+            100,
+            100,
+            MasterSettings.Saves.NEVER,
+            results * resultBytes,
+            true,
+            ShardSumTree.of(options, true));
     CoreRig rig = new CoreRig(1, options, state, optimizer, new MasterCore(settings, state, 0));
     List<NodeId> workers = List.of(NodeId.of("a"), NodeId.of("b"));
     workers.forEach(rig::join);

@@ -7,6 +7,7 @@ import io.quorate.replication.training.SimulatedJob;
 import io.quorate.replication.training.TrainingOptions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
@@ -109,7 +110,8 @@ final class CoreRig {
     try {
       ShardComputer.Computed computed =
           computer.compute(work, model, new float[0], Optional.empty(), () -> false);
-      return part(work, computed.loss(), computed.copy().bytes().array());
+      ByteArraySlice bytes = computed.bytes();
+      return part(work, computed.loss(), Arrays.copyOf(bytes.array(), bytes.length()));
     } catch (Exception e) {
       throw new AssertionError(e);
     }

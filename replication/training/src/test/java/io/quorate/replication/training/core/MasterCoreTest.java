@@ -355,7 +355,9 @@ class MasterCoreTest {
   @Test
   void workers_are_kept_until_the_last_state_is_durable_since_another_master_may_need_them() {
     MasterSettings settings =
-        new MasterSettings(1, PLAIN, 100, 10, MasterSettings.Saves.ANY_STEP, 1 << 20, true);
+        new MasterSettings(
+            1, PLAIN, 100, 10, MasterSettings.Saves.ANY_STEP, 1 << 20, true,
+            ShardSumTree.of(PLAIN, true));
     MasterCore core = new MasterCore(settings, CoreRig.of(PLAIN).begin(), 0);
     core.step(
         new MasterCore.Asked(

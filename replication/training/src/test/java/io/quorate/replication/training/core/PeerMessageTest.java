@@ -21,21 +21,26 @@ class PeerMessageTest {
   private static Map<TrainingMessage, String> golden() {
     Work work = new Work(1, 2, 3, 4, 5);
     String address = "h:9";
-    PeerMessage.Segment segment = new PeerMessage.Segment(2, 256, 7);
+    PeerMessage.Round round = new PeerMessage.Round(1, 2, 6);
+    ByteArraySlice bytes = ByteArraySlice.of(new byte[] {8, 9});
     Map<TrainingMessage, String> all = new LinkedHashMap<>();
     all.put(new TrainingMessage.Task(work, 2, true), "07" + WORK + "0201");
-    all.put(new TrainingMessage.Task(work, 2, true, true, 6), "11" + WORK + "02010106");
-    all.put(new PeerMessage.Offer(1, address), "12" + TERM + "03683a39");
+    all.put(new TrainingMessage.Task(work, 2, true, true, 0, false), "11" + WORK + "02010100");
+    all.put(new TrainingMessage.Task(work, 2, false, false, 6, true), "20" + WORK + "02000601");
+    all.put(new PeerMessage.Offer(1, address, false), "12" + TERM + "03683a39");
+    all.put(new PeerMessage.Offer(1, address, true), "1f" + TERM + "03683a39");
     all.put(
-        new PeerMessage.Held(work, 0, 2, 7),
-        "13" + WORK + "0000000000000000400000000000000000000007");
-    all.put(new PeerMessage.AskRoster(1, 6), "14" + TERM + "06");
+        new PeerMessage.Ready(work, 6, 0, 2, 7),
+        "21" + WORK + "060000000000000000400000000000000000000007");
     all.put(
-        new PeerMessage.Roster(1, 6, List.of(new PeerMessage.Member(NodeId.of("a"), address))),
-        "15" + TERM + "0601016103683a39");
-    all.put(new PeerMessage.Sum(1, segment, 6, List.of(1, 0)), "16" + TERM + "0280020706020100");
-    all.put(new PeerMessage.Contribution(1, segment, 3), "17" + TERM + "0280020703");
-    all.put(new PeerMessage.Relay(1, segment, 6), "18" + TERM + "0280020706");
+        new PeerMessage.Roster(round, List.of(new PeerMessage.Member(NodeId.of("a"), address)), 7),
+        "22" + TERM + "020601016103683a3907");
+    all.put(
+        new PeerMessage.Exchange(round, 7, List.of(new ShardSumTree.Subtree(2, 4)), bytes),
+        "23" + TERM + "020600000007010204020809");
+    all.put(
+        new PeerMessage.Commit(round, 2, 3, 7, bytes),
+        "24" + TERM + "020640000000000000000300000007020809");
     all.put(new PeerMessage.Leaving(1), "19" + TERM);
     all.put(new PeerMessage.Handover(1, List.of(work)), "1a" + TERM + "01" + WORK);
     all.put(new PeerMessage.Next(work), "1b" + WORK);
@@ -71,12 +76,14 @@ class PeerMessageTest {
               TrainingMessage decoded = TrainingMessage.decode(message.encode());
               // A slice is equal only to one of the same array.
               assertThat(decoded.encode()).isEqualTo(message.encode());
-              if (!(message instanceof PeerMessage.Supplied)) {
+              if (!message.toString().contains("ByteArraySlice")) {
                 assertThat(decoded).isEqualTo(message);
               }
             });
-    for (Class<?> kind : PeerMessage.class.getPermittedSubclasses()) {
-      assertThat(golden().keySet()).anyMatch(kind::isInstance);
+    for (Class<?> family : List.of(PeerMessage.class, PeerMessage.OfRound.class)) {
+      for (Class<?> kind : family.getPermittedSubclasses()) {
+        assertThat(golden().keySet()).anyMatch(kind::isInstance);
+      }
     }
     assertThat(HexFormat.of().formatHex(new OptimizerTuning(2, 1).encode()))
         .isEqualTo("014000000000000000" + TERM);

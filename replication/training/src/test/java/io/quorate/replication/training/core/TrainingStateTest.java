@@ -7,6 +7,7 @@ import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.SimulatedJob;
 import io.quorate.replication.training.TrainingOptions;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -39,7 +40,7 @@ class TrainingStateTest {
                 state.residuals()[shard],
                 Optional.of(GradientCodec.dense()),
                 () -> false);
-        byte[] bytes = computed.copy().bytes().array();
+        byte[] bytes = Arrays.copyOf(computed.bytes().array(), computed.bytes().length());
         PartBuffer buffer = new PartBuffer(work, bytes.length, new byte[bytes.length]);
         buffer.add(CoreRig.part(work, computed.loss(), bytes));
         reducer.add(state.step(), SimulatedJob.PARAMETERS, buffer.result(NodeId.of("w")), false);

@@ -1,0 +1,2 @@
+/** The access to native memory, for the PyTorch adapter alone. */
+package io.quorate.replication.training.buffer;

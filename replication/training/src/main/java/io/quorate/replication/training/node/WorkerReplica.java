@@ -1,0 +1,248 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.transport.Request;
+import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.core.PeerMessage;
+import io.quorate.replication.training.core.ShardSumTree;
+import io.quorate.replication.training.core.ShardSumTree.Subtree;
+import io.quorate.replication.training.core.StepReducer;
+import io.quorate.replication.training.core.TrainingMessage;
+import io.quorate.replication.training.core.TrainingMessage.Work;
+import io.quorate.replication.training.core.TrainingState;
+import io.quorate.replication.training.core.VectorBlockRunner;
+import io.quorate.replication.training.optimizer.ElementwiseOptimizer.Update;
+import io.quorate.replication.training.optimizer.OptimizerCodec;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A worker's part in the rounds among workers: adds its gradients, exchanges the sums, and applies
+ * the total once the master has committed it. A worker without the optimizer's state cannot apply
+ * it, and fetches the next parameters instead. Owned by the event loop.
+ */
+final class WorkerReplica {
+  private static final Logger log = LoggerFactory.getLogger(WorkerReplica.class);
+
+  /** The wait for a commit that the next task has overtaken. */
+  private static final long COMMIT_NANOS = 250_000_000;
+
+  /** The state of one round. */
+  private final class Sums {
+    final PeerMessage.Round round;
+    final long joins = link.joins();
+    final ShardSumTree tree;
+    final SumExchange exchange;
+
+    /** The sums of the largest subtrees whose shards count from this worker. */
+    final Map<Subtree, float[]> parts = new LinkedHashMap<>();
+
+    final CompletableFuture<Void> committed = new CompletableFuture<>();
+
+    /** Completes when all gradients that were reported so far are in {@link #parts}, or dropped. */
+    CompletableFuture<Void> added = CompletableFuture.allOf();
+
+    /** Null before the exchange. */
+    PeerMessage.Roster roster;
+
+    Sums(PeerMessage.Round round, boolean chained) {
+      this.round = round;
+      this.tree = ShardSumTree.of(link.options(), chained);
+      this.exchange = new SumExchange(link.sender(), tree);
+    }
+  }
+
+  private final Scope scope;
+  private final MasterLink link;
+  private final GradientPool pool;
+  private final Executor thread;
+  private final VectorBlockRunner blocks;
+
+  /** Null outside of a round. */
+  private Sums sums;
+
+  WorkerReplica(Environment environment, Scope scope, MasterLink link, GradientPool pool) {
+    this.scope = scope;
+    this.link = link;
+    this.pool = pool;
+    String job = link.options().job();
+    this.thread = environment.blockingExecutor("training-replica-" + job);
+    this.blocks = ParallelBlockRunner.of(environment, job);
+  }
+
+  /** Enters the round of {@code task}, once the last round's commit has had time to arrive. */
+  CompletableFuture<Void> begin(TrainingMessage.Task task) {
+    Work work = task.work();
+    if (sums != null && sums.exchange.done().isDone() && work.step() == sums.round.step() + 1) {
+      CompletableFuture<Void> committed = sums.committed;
+      if (!committed.isDone() && !sums.exchange.done().isCompletedExceptionally()) {
+        scope.schedule(COMMIT_NANOS, () -> committed.complete(null));
+        return committed.thenCompose(over -> begin(task));
+      }
+    }
+    PeerMessage.Round round = new PeerMessage.Round(work.term(), work.step(), task.round());
+    if (!isIn(round)) {
+      end();
+      sums = task.round() > 0 ? new Sums(round, task.chained()) : null;
+    }
+    if (sums == null) {
+      pool.shrink();
+    }
+    return CompletableFuture.allOf();
+  }
+
+  private boolean isIn(PeerMessage.Round round) {
+    // A restarted master may reuse its term and the numbers of rounds, but must be joined again.
+    return sums != null && sums.round.equals(round) && sums.joins == link.joins();
+  }
+
+  /** Drops the sums of the present round. */
+  void end() {
+    if (sums != null) {
+      sums.exchange.stop(new RefusedException("the round is over on " + link.sender().self()));
+      sums.parts.values().forEach(pool::give);
+      sums = null;
+    }
+  }
+
+  /** An array for the gradient of {@code task}; empty if the result must go to the master. */
+  Optional<float[]> borrow(TrainingMessage.Task task) {
+    Optional<float[]> vector = task.round() > 0 ? pool.take() : Optional.empty();
+    if (task.round() > 0 && vector.isEmpty()) {
+      end();
+      pool.shrink();
+    }
+    return vector;
+  }
+
+  void giveBack(float[] vector) {
+    pool.give(vector);
+  }
+
+  /** Reports a gradient in a borrowed array, and adds it if it counts. */
+  CompletableFuture<Void> report(PeerMessage.Ready ready, float[] gradient) {
+    Work work = ready.work();
+    if (!isIn(new PeerMessage.Round(work.term(), work.step(), ready.round()))) {
+      pool.give(gradient);
+      return CompletableFuture.allOf();
+    }
+    Sums own = sums;
+    Subtree leaf = new Subtree(work.shard(), work.shard() + 1);
+    // If the gradient counts but the answer is lost, the exchange fails and the step is repeated.
+    CompletableFuture<Void> added =
+        link.ask(ready)
+            .handle((answer, failure) -> answer instanceof TrainingMessage.Taken)
+            .thenCompose(counts -> add(counts ? own : null, leaf, gradient));
+    own.added = CompletableFuture.allOf(own.added, added);
+    return added;
+  }
+
+  private CompletableFuture<Void> add(Sums own, Subtree node, float[] vector) {
+    if (own == null || own != sums) {
+      pool.give(vector);
+      return CompletableFuture.allOf();
+    }
+    Optional<Subtree> parent = own.tree.parent(node);
+    Optional<float[]> sibling = parent.map(both -> own.parts.remove(both.without(node)));
+    if (sibling.isEmpty()) {
+      Optional.ofNullable(own.parts.put(node, vector)).ifPresent(pool::give);
+      return CompletableFuture.allOf();
+    }
+    return scope
+        .blocking(thread, () -> own.tree.add(vector, sibling.get(), vector.length))
+        .whenComplete((sum, failure) -> pool.give(sibling.get()))
+        .thenCompose(sum -> add(own, parent.get(), sum));
+  }
+
+  void serve(Request request, TrainingMessage message) {
+    if (message instanceof TrainingMessage.Fetch fetch) {
+      answer(request, link.relay(fetch));
+    } else if (!(message instanceof PeerMessage.OfRound asked) || !isIn(asked.round())) {
+      request.refuse("node " + link.sender().self() + " is not the master, nor in that round");
+    } else if (message instanceof PeerMessage.Exchange exchange) {
+      sums.exchange.serve(request, exchange);
+    } else if (message instanceof PeerMessage.Roster roster) {
+      Sums own = sums;
+      own.roster = roster;
+      answer(
+          request,
+          own.added
+              .thenCompose(all -> exchange(own, roster))
+              .thenApply(total -> new TrainingMessage.Taken().encode()));
+    } else if (message instanceof PeerMessage.Commit commit) {
+      request.respond(new TrainingMessage.Taken().encode());
+      commit(commit);
+    }
+  }
+
+  private static void answer(Request request, CompletableFuture<byte[]> answer) {
+    answer.whenComplete(
+        (bytes, failure) -> {
+          if (failure == null) {
+            request.respondAndRecycle(bytes);
+          } else {
+            request.refuse(FailureInspector.text(FailureInspector.cause(failure)));
+          }
+        });
+  }
+
+  private CompletableFuture<float[]> exchange(Sums own, PeerMessage.Roster roster) {
+    if (own.parts.isEmpty()) {
+      own.exchange.stop(new RefusedException("no gradient is known to count"));
+    } else if (own == sums) {
+      link.sender().meet(roster);
+      own.exchange.begin(roster, own.parts, own.parts.values().iterator().next());
+    }
+    return own.exchange.done();
+  }
+
+  /** The total of {@code round} for the master of this node. It is unused until the next task. */
+  float[] total(PeerMessage.Round round) {
+    if (!isIn(round)) {
+      throw new RefusedException("the master's own worker has left the round");
+    }
+    sums.committed.complete(null);
+    return sums.exchange.done().getNow(null);
+  }
+
+  private void commit(PeerMessage.Commit commit) {
+    Sums own = sums;
+    float[] total = own.exchange.done().getNow(null);
+    link.committed(own.roster);
+    if (commit.optimizer().length() > 0 && pool.reserveSlots(commit.slots())) {
+      own.parts.values().remove(total);
+      link.advance(
+              commit,
+              (parameters, slots) ->
+                  scope.blocking(thread, () -> apply(commit, parameters, total, slots)))
+          .whenComplete((applied, failure) -> pool.give(total));
+    }
+    end();
+    own.committed.complete(null);
+  }
+
+  private float[] apply(
+      PeerMessage.Commit commit, float[] parameters, float[] total, float[][] slots) {
+    long step = commit.round().step();
+    if (commit.checksum() != 0 && commit.checksum() != TrainingState.checksum(parameters, slots)) {
+      log.warn(
+          "replica differs from the master and is replaced; check this machine, and that the"
+              + " gradient function does not change the parameters job={} step={}",
+          link.options().job(),
+          step);
+      throw new MasterLink.OverException("the replica differs from the master");
+    }
+    Optimizer optimizer = OptimizerCodec.read(commit.optimizer().reader());
+    new StepReducer(link.options().codec(), optimizer, blocks)
+        .apply(optimizer, new Update(parameters, total, commit.weight(), slots, step));
+    return parameters;
+  }
+}
