@@ -52,10 +52,10 @@ public sealed interface ParameterRequest {
   /** Checks that a node is alive. Answered at once, however busy the rows are. */
   record Ping() implements ParameterRequest {}
 
-  /** Asks how a snapshot is stored. Release 0.1 refuses the question. */
+  /** Asks how a snapshot is stored. */
   record Describe(SnapshotId snapshot) implements ParameterRequest {}
 
-  /** To the leader: this node has lost its rows, with the reason. Release 0.1 refuses it. */
+  /** To the leader: this node has lost its rows, with the reason. */
   record GaveUp(String reason) implements ParameterRequest {}
 
   /** Creates rows with these values for these keys. Valid only before the first step. */

@@ -140,8 +140,8 @@ final class InitialRowsCheck {
   }
 
   /**
-   * Returns whether the checkpoint has rows of {@code table}. Assumed if only nodes of release 0.1
-   * have the checkpoint, since that release has no additional tables.
+   * Returns whether the checkpoint has rows of {@code table}. Assumed if no node has described the
+   * checkpoint.
    */
   boolean hasStored(String table) {
     List<RowLayout> layouts =
@@ -181,7 +181,7 @@ final class InitialRowsCheck {
           .ask(node, new ParameterRequest.Describe(base))
           .whenComplete(
               (answer, failure) -> {
-                // A node of release 0.1 refuses the question.
+                // A node that does not answer counts as one without the snapshot.
                 described.put(
                     node,
                     answer instanceof ParameterResponse.Described one

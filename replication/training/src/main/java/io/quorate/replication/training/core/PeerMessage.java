@@ -178,8 +178,7 @@ public sealed interface PeerMessage extends TrainingMessage {
 
   /**
    * The {@linkplain DataDescription description} of data with pinned settings. A worker sends its
-   * own before it joins, and the master answers with that of the job. Masters up to 0f55ed9e refuse
-   * it.
+   * own before it joins, and the master answers with that of the job.
    */
   record Data(String description) implements PeerMessage {
     @Override

@@ -18,7 +18,7 @@ import java.util.function.IntFunction;
  *                    bits, float64 for losses, blocks for bytes, text for text
  * </pre>
  *
- * <p>The kinds from 17 on are new in this release; see {@link PeerMessage}.
+ * <p>{@link PeerMessage} has further kinds.
  */
 public sealed interface TrainingMessage
     permits PeerMessage,

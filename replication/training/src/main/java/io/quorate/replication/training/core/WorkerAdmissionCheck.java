@@ -92,11 +92,7 @@ final class WorkerAdmissionCheck {
             + ", which joined before: "
             + differences
                 .replace(" here", " at " + other.getKey())
-                .replace(" there", " at " + worker)
-            + (DataDescription.pinned(itsData).isEmpty()
-                    && !DataDescription.pinned(other.getValue()).isEmpty()
-                ? "; upgrade " + worker + " if it runs an earlier release"
-                : "");
+                .replace(" there", " at " + worker);
       }
     }
     return "";

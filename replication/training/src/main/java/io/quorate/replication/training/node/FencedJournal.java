@@ -165,13 +165,8 @@ final class FencedJournal implements JobJournal {
 
   @Override
   public RunProvenance lineage(String data, RunProvenance resumed) {
-    JobState state = ledger.state();
-    Optional<RunInputs> inputs = ledger.run().inputsOf(state);
+    Optional<RunInputs> inputs = ledger.run().inputsOf(ledger.state());
     Optional<Map<String, String>> fitted = inputs.flatMap(RunInputs::preprocessing);
-    // A node of an earlier release would publish the same model with other bytes.
-    if (fitted.isEmpty() && !ledger.run().nodes().containsAll(state.nodes().participants())) {
-      return RunProvenance.NONE;
-    }
     return inputs.isEmpty() && !resumed.equals(RunProvenance.NONE)
         ? resumed
         : RunProvenance.of(tenure.job, tenure.plan.run(), data, fitted.orElse(Map.of()));

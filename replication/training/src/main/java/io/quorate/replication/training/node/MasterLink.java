@@ -176,7 +176,7 @@ final class MasterLink {
   /** A request for a lane's next task that is on its way. */
   record EarlyPoll(long joins, CompletableFuture<TrainingMessage> answer) {}
 
-  /** Requests the next task right behind the result of {@code done}; empty for an older master. */
+  /** Requests the next task right behind the result of {@code done}; empty without an offer. */
   Optional<EarlyPoll> pollAfter(TrainingMessage.Work done) {
     return offered
         ? Optional.of(new EarlyPoll(joins, ask(new PeerMessage.Next(done))))
@@ -228,16 +228,7 @@ final class MasterLink {
       return CompletableFuture.completedFuture(data.description());
     }
     return ask(master, new PeerMessage.Data(data.description()).encode())
-        .handle(
-            (answer, failure) -> {
-              // An older master refuses the request. Its job has no pinned settings.
-              if (failure != null
-                  && !(FailureInspector.cause(failure) instanceof RefusedException)) {
-                throw new CompletionException(FailureInspector.cause(failure));
-              }
-              return answer instanceof PeerMessage.Data job ? job.description() : "";
-            })
-        .thenCompose(this::prepare);
+        .thenCompose(answer -> prepare(((PeerMessage.Data) answer).description()));
   }
 
   private CompletableFuture<String> prepare(String jobData) {

@@ -39,12 +39,12 @@ class WorkerAdmissionCheckTest {
   }
 
   @Test
-  void a_worker_of_an_earlier_release_joins_only_workers_with_its_order() {
+  void a_worker_without_pinned_settings_joins_only_workers_with_its_order() {
     admission.admit(A, join("files=1 pinned.interleave=0"));
     assertThat(admission.refusal(B, join("files=1"))).isEmpty();
 
     admission.admit(A, join("files=1 pinned.interleave=128"));
     assertThat(admission.refusal(B, join("files=1")).orElseThrow().toString())
-        .contains("pinned.interleave=0 at b", "upgrade b");
+        .contains("pinned.interleave=0 at b");
   }
 }
