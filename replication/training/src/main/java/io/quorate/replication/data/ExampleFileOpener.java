@@ -147,11 +147,8 @@ final class ExampleFileOpener<E> {
 
   /** The files of the table, sorted. The folder may be a user's, so logs are refused here too. */
   List<String> names() throws IOException {
-    try {
-      return TableFiles.select(folder.files(), any -> true);
-    } catch (IOException e) {
-      throw new IOException("files of examples in " + folder + ": " + reason(e), e);
-    }
+    return naming(
+        "files of examples in " + folder, () -> TableFiles.select(folder.files(), any -> true));
   }
 
   /** Reads {@code file} from {@code offset} on, decompressed if necessary. */
@@ -235,18 +232,12 @@ final class ExampleFileOpener<E> {
       TableColumnChecker columns)
       throws IOException {
     long bytes = bytes(file);
-    IndexedFormat.Summary summary;
-    try {
-      summary = indexed.summarize(folder, file);
-    } catch (IOException e) {
-      throw new IOException(file + ": " + reason(e), e);
-    }
+    IndexedFormat.Summary summary = naming(file, () -> indexed.summarize(folder, file));
     columns.requireKinds(file, summary.kinds());
     columns.addRanges(summary.ranges());
     checksums.put(file, summary.checksum());
-    SparseSeekIndex marks = new SparseSeekIndex();
-    marks.add(0, FilePosition.BEGIN);
-    return new ExampleIndex.File(file, bytes, summary.examples(), marks.all(), summary.sorted());
+    List<ExampleIndex.Mark> marks = List.of(new ExampleIndex.Mark(0, FilePosition.BEGIN));
+    return new ExampleIndex.File(file, bytes, summary.examples(), marks, summary.sorted());
   }
 
   private ExampleIndex.File count(
@@ -295,18 +286,23 @@ final class ExampleFileOpener<E> {
   }
 
   private long bytes(String file) throws IOException {
-    try {
-      return folder.bytes(file);
-    } catch (IOException e) {
-      throw new IOException(file + ": " + reason(e), e);
-    }
+    return naming(file, () -> folder.bytes(file));
   }
 
   private String revision(String file) throws IOException {
+    return naming(file, () -> folder.revision(file));
+  }
+
+  private interface Access<T> {
+    T run() throws IOException;
+  }
+
+  /** Begins the message of a failure with {@code subject}. */
+  private static <T> T naming(String subject, Access<T> access) throws IOException {
     try {
-      return folder.revision(file);
+      return access.run();
     } catch (IOException e) {
-      throw new IOException(file + ": " + reason(e), e);
+      throw new IOException(subject + ": " + reason(e), e);
     }
   }
 

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -103,22 +104,28 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       DataFolder folder,
       ExampleFormat<?> format,
       FileBatchOptions options) {
-    ReplyFuture<ExampleIndex> index = new ReplyFuture<>(environment);
+    return inBackground(
+        environment,
+        () ->
+            new ExampleFileOpener<>(folder, format)
+                .count(options.maxBroken(), options.adaptiveInterleave()));
+  }
+
+  /** Runs {@code work} on the thread for training data. */
+  static <T> CompletableFuture<T> inBackground(Environment environment, Callable<T> work) {
+    ReplyFuture<T> result = new ReplyFuture<>(environment);
     environment
         .blockingExecutor("training-data")
         .execute(
             () -> {
               try {
-                index.settle(
-                    new ExampleFileOpener<>(folder, format)
-                        .count(options.maxBroken(), options.adaptiveInterleave()),
-                    null);
-              } catch (IOException | RuntimeException | Error e) {
-                // The user's folder or format may have failed too: the error must reach the caller.
-                index.settle(null, e);
+                result.settle(work.call(), null);
+              } catch (Exception | Error e) {
+                // The user's code may have failed too: the error must reach the caller.
+                result.settle(null, e);
               }
             });
-    return index;
+    return result;
   }
 
   /**

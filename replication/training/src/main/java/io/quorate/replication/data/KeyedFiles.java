@@ -2,7 +2,6 @@ package io.quorate.replication.data;
 
 import io.quorate.core.Environment;
 import io.quorate.core.argument.ArgumentBounds;
-import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.partitioning.KeyHash;
@@ -79,21 +78,12 @@ public final class KeyedFiles {
     if (format instanceof IndexedFormat) {
       throw new IllegalArgumentException("format must consist of lines, was " + format);
     }
-    ReplyFuture<Void> done = new ReplyFuture<>(environment);
-    environment
-        .blockingExecutor("training-data")
-        .execute(
-            () -> {
-              try {
-                write(environment.storage(), folder, format, key, directory, count);
-                done.settle(null, null);
-              } catch (IOException | RuntimeException | Error e) {
-                // The user's folder, format or key function may have failed too: the error must
-                // reach the caller.
-                done.settle(null, e);
-              }
-            });
-    return done;
+    return FileBatches.inBackground(
+        environment,
+        () -> {
+          write(environment.storage(), folder, format, key, directory, count);
+          return null;
+        });
   }
 
   private static <E> void write(

@@ -17,11 +17,6 @@ final class SparseSeekIndex {
   private final int most;
   private long distance;
 
-  /** Creates the marks of one of many files. */
-  SparseSeekIndex() {
-    this(MANY_FILES);
-  }
-
   /** Creates the marks of one of {@code files}. With fewer files, more seeks fall into each. */
   SparseSeekIndex(int files) {
     this.most = Math.max(MARKS_OF_A_FILE, MARKS_OF_A_TABLE / files);

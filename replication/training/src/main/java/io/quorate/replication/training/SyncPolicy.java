@@ -1,5 +1,6 @@
 package io.quorate.replication.training;
 
+import io.quorate.core.argument.ArgumentBounds;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.DoubleFunction;
@@ -28,9 +29,7 @@ public sealed interface SyncPolicy {
    */
   record BackupWorkers(int shards) implements SyncPolicy {
     public BackupWorkers {
-      if (shards < 1) {
-        throw new IllegalArgumentException("shards must be at least 1, was " + shards);
-      }
+      ArgumentBounds.requireAtLeast("shards", shards, 1);
     }
   }
 
@@ -52,9 +51,7 @@ public sealed interface SyncPolicy {
    */
   record BoundedStaleness(long steps) implements SyncPolicy {
     public BoundedStaleness {
-      if (steps < 0) {
-        throw new IllegalArgumentException("steps must be at least 0, was " + steps);
-      }
+      ArgumentBounds.requireAtLeast("steps", steps, 0);
     }
   }
 
@@ -99,9 +96,7 @@ public sealed interface SyncPolicy {
 
     public LocalSgd {
       Objects.requireNonNull(inner, "inner");
-      if (localSteps < 1) {
-        throw new IllegalArgumentException("localSteps must be at least 1, was " + localSteps);
-      }
+      ArgumentBounds.requireAtLeast("localSteps", localSteps, 1);
       if (!(rate > 0) || Double.isInfinite(rate)) {
         throw new IllegalArgumentException("rate must be more than 0, was " + rate);
       }

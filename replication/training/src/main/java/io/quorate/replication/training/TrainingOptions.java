@@ -1,5 +1,6 @@
 package io.quorate.replication.training;
 
+import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.argument.Text;
 import java.time.Duration;
 
@@ -34,9 +35,7 @@ public record TrainingOptions(
       throw new IllegalArgumentException(
           "job must be 1 to 40 of a-z A-Z 0-9 . _ -, was " + Text.quote(job));
     }
-    if (shards < 1 || shards > MAX_SHARDS) {
-      throw new IllegalArgumentException("shards must be 1 to " + MAX_SHARDS + ", was " + shards);
-    }
+    ArgumentBounds.requireRange("shards", shards, 1, MAX_SHARDS);
     if (sync instanceof SyncPolicy.BackupWorkers backup && backup.shards() > shards) {
       throw new IllegalArgumentException(
           "BackupWorkers must wait for at most " + shards + " shards, was " + backup.shards());
@@ -104,13 +103,8 @@ public record TrainingOptions(
         throw new IllegalArgumentException(
             "workerTimeout must be at least 10 ms, was " + workerTimeout);
       }
-      if (checkpointEvery < 1) {
-        throw new IllegalArgumentException(
-            "checkpointEvery must be at least 1, was " + checkpointEvery);
-      }
-      if (maxFailures < 1) {
-        throw new IllegalArgumentException("maxFailures must be at least 1, was " + maxFailures);
-      }
+      ArgumentBounds.requireAtLeast("checkpointEvery", checkpointEvery, 1);
+      ArgumentBounds.requireAtLeast("maxFailures", maxFailures, 1);
     }
 
     /** 10 min for a step, 2 s for a worker, a checkpoint each 100 steps, 3 failures. */

@@ -332,7 +332,7 @@ class FileBatchesTest {
 
   @Test
   void an_index_keeps_its_form_and_few_marks() {
-    SparseSeekIndex marks = new SparseSeekIndex();
+    SparseSeekIndex marks = new SparseSeekIndex(1_024);
     for (int i = 0; i < 100_000; i++) {
       marks.add(i, new FilePosition(i * 100_000L, i + 1));
     }

@@ -117,7 +117,7 @@ class TrainingSimulationTest {
     TrainingOptions options = jobs().findFirst().orElseThrow();
     Optimizer optimizer = Optimizer.momentum(0.01, 0.9);
     TrainingState state =
-        TrainingState.initial(options, optimizer, new float[SimulatedJob.PARAMETERS]);
+        TrainingState.outline(options, optimizer, new float[SimulatedJob.PARAMETERS]).filled();
     for (long step = 0; step < SimulatedJob.STEPS; step++) {
       float[] sum = new float[SimulatedJob.PARAMETERS];
       double weight = 0;

@@ -116,10 +116,7 @@ public sealed interface ParameterResponse {
           case 5 -> new Part(in.varint(Integer.MAX_VALUE, "total"), in.block());
           case 6 -> new Written(BitSet.valueOf(in.block()));
           case 7 -> new Over();
-          case 8 -> {
-            BitSet changed = BitSet.valueOf(in.block());
-            yield new Renewed(changed, RowFloatCodec.read(in));
-          }
+          case 8 -> new Renewed(BitSet.valueOf(in.block()), RowFloatCodec.read(in));
           case 9 -> new Described(in.text(), in.text());
           case 10 ->
               new Scanned(

@@ -1,9 +1,7 @@
 package io.quorate.replication.parameters.node;
 
-import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 
 /** A cache for rows of one version, which evicts the least recently used. For use by one thread. */
@@ -46,15 +44,7 @@ final class RowCache {
   }
 
   long[] keys(int table) {
-    List<Long> keys = new ArrayList<>();
-    rows.keySet()
-        .forEach(
-            id -> {
-              if (id.table() == table) {
-                keys.add(id.key());
-              }
-            });
-    return keys.stream().mapToLong(Long::longValue).toArray();
+    return rows.keySet().stream().filter(id -> id.table() == table).mapToLong(RowId::key).toArray();
   }
 
   void clear() {

@@ -64,15 +64,7 @@ final class RowExport {
 
   private void next() {
     if (slot == job.slots) {
-      thread.execute(
-          () -> {
-            try {
-              lines.flush();
-              done.complete(rows);
-            } catch (IOException | RuntimeException | Error e) {
-              fail(e);
-            }
-          });
+      write(lines::flush, () -> done.complete(rows));
       return;
     }
     Optional<NodeId> source =
@@ -102,7 +94,8 @@ final class RowExport {
 
   private void again(String reason) {
     if (++failures == ATTEMPTS) {
-      fail(new RefusedException("rows of version " + snapshot + " cannot be read: " + reason));
+      done.completeExceptionally(
+          new RefusedException("rows of version " + snapshot + " cannot be read: " + reason));
     } else {
       plans.refresh().thenRun(this::next);
     }
@@ -114,19 +107,19 @@ final class RowExport {
 
   /** Writes on the other thread, then continues with the next page. */
   private void write(Part part) {
+    write(part, () -> loop.execute(this::next));
+  }
+
+  private void write(Part part, Runnable then) {
     thread.execute(
         () -> {
           try {
             part.write();
-            loop.execute(this::next);
+            then.run();
           } catch (IOException | RuntimeException | Error e) {
             // The user's stream has failed.
-            fail(e);
+            done.completeExceptionally(e);
           }
         });
-  }
-
-  private void fail(Throwable problem) {
-    done.completeExceptionally(problem);
   }
 }

@@ -150,14 +150,10 @@ final class RowImport {
                             answer instanceof ParameterResponse.Taken
                                 ? ""
                                 : node + ": " + (failure == null ? answer : failure))));
-    FutureCombinators.all(all)
-        .thenRun(
-            () -> {
-              List<String> problems =
-                  all.stream()
-                      .map(CompletableFuture::join)
-                      .filter(text -> !text.isEmpty())
-                      .toList();
+    FutureCombinators.values(all)
+        .thenAccept(
+            answers -> {
+              List<String> problems = answers.stream().filter(text -> !text.isEmpty()).toList();
               if (problems.isEmpty()) {
                 failures = 0;
                 rows += batch.keys().length;

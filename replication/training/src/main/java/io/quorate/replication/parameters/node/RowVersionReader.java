@@ -19,6 +19,7 @@ import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.SnapshotId;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -188,9 +189,7 @@ public final class RowVersionReader {
     }
     int width = job.table(table).width;
     for (int i = 0; i < keys.length; i++) {
-      float[] row = new float[width];
-      System.arraycopy(values, i * width, row, 0, width);
-      cache.put(table, keys[i], row);
+      cache.put(table, keys[i], Arrays.copyOfRange(values, i * width, (i + 1) * width));
       if (renewing) {
         late.add(new long[] {table, keys[i]});
       }

@@ -7,6 +7,7 @@ import io.quorate.replication.parameters.core.RowFloatCodec;
 import io.quorate.replication.parameters.core.RowFormat;
 import io.quorate.replication.parameters.rows.SlotContribution;
 import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.codec.FloatVectorKernels;
 import java.nio.FloatBuffer;
 import java.util.List;
 
@@ -43,23 +44,7 @@ public final class SlotGradientEncoder {
   }
 
   private static void requireFinite(float[] sums, RowFormat table) {
-    // Only NaN and infinities times zero differ from zero. Four accumulators avoid waiting for the
-    // last addition.
-    float check0 = 0;
-    float check1 = 0;
-    float check2 = 0;
-    float check3 = 0;
-    int i = 0;
-    for (; i < sums.length - 3; i += 4) {
-      check0 += sums[i] * 0;
-      check1 += sums[i + 1] * 0;
-      check2 += sums[i + 2] * 0;
-      check3 += sums[i + 3] * 0;
-    }
-    for (; i < sums.length; i++) {
-      check0 += sums[i] * 0;
-    }
-    if (check0 + check1 + check2 + check3 != 0) {
+    if (!FloatVectorKernels.isFinite(sums)) {
       throw new TrainingException(
           "the gradient of table " + table.table.name() + " has NaN or infinity");
     }

@@ -73,7 +73,11 @@ final class SnapshotFileStore {
       byte[] placement,
       long bytes,
       RowLayout layout,
-      String path) {}
+      String path) {
+    Snapshot movedTo(String other) {
+      return new Snapshot(id, before, slots, placement, bytes, layout, other);
+    }
+  }
 
   private final Storage storage;
   private final String shared;
@@ -273,16 +277,7 @@ final class SnapshotFileStore {
         storage.rename(snapshot.path(), own);
         storage.syncDirectory(directory);
         storage.syncDirectory(shared);
-        snapshots.put(
-            snapshot.id(),
-            new Snapshot(
-                snapshot.id(),
-                snapshot.before(),
-                snapshot.slots(),
-                snapshot.placement(),
-                snapshot.bytes(),
-                snapshot.layout(),
-                own));
+        snapshots.put(snapshot.id(), snapshot.movedTo(own));
       }
     }
   }
@@ -342,16 +337,7 @@ final class SnapshotFileStore {
     claim(id);
     storage.rename(merged.path(), path(id));
     storage.syncDirectory(directory);
-    snapshots.put(
-        id,
-        new Snapshot(
-            id,
-            Optional.empty(),
-            merged.slots(),
-            merged.placement(),
-            merged.bytes(),
-            merged.layout(),
-            path(id)));
+    snapshots.put(id, merged.movedTo(path(id)));
   }
 
   static void writeHeader(

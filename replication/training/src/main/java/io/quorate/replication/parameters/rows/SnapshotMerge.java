@@ -4,6 +4,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.core.storage.io.StorageInput;
+import io.quorate.core.storage.io.StorageOutput;
 import io.quorate.replication.parameters.core.SnapshotId;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -14,9 +15,6 @@ import java.io.OutputStream;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.zip.CRC32C;
-import java.util.zip.CheckedOutputStream;
-import java.util.zip.Checksum;
 
 /**
  * Adds slots from the files of another node to this node's part of a snapshot. The result is one
@@ -63,9 +61,8 @@ public final class SnapshotMerge {
     }
     storage.delete(path);
     try (StorageFile file = storage.create(path)) {
-      FileOutput output = new FileOutput(file);
-      Checksum crc = new CRC32C();
-      DataOutputStream out = new DataOutputStream(new CheckedOutputStream(output, crc));
+      StorageOutput output = new StorageOutput(file);
+      DataOutputStream out = new DataOutputStream(output);
       SnapshotFileStore.writeHeader(out, last.layout(), Optional.empty(), last.placement());
       for (SnapshotFileStore.Snapshot snapshot : own) {
         copy(files.verified(snapshot.id(), snapshot.path()), kept, out);
@@ -74,9 +71,8 @@ public final class SnapshotMerge {
         copy(snapshot, taken, out);
       }
       out.writeByte(0);
-      out.writeInt((int) crc.getValue());
-      output.flush();
-      file.force(true);
+      out.writeInt(output.crc());
+      output.force();
     }
     merged = files.verified(id, path);
   }

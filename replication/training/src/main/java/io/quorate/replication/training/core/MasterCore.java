@@ -91,26 +91,6 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   private long lastNanos;
 
   /**
-   * Creates a master that continues from {@code state} and stops after {@code lastStep} steps in
-   * all.
-   */
-  MasterCore(
-      long term, TrainingOptions options, TrainingState state, long lastStep, long nowNanos) {
-    this(
-        new MasterSettings(
-            term,
-            options,
-            lastStep,
-            options.limits().checkpointEvery(),
-            MasterSettings.Saves.NEVER,
-            Long.MAX_VALUE,
-            false,
-            ShardSumTree.of(options, true)),
-        state,
-        nowNanos);
-  }
-
-  /**
    * Creates a master that continues from {@code state}. A master that saves checkpoints expects a
    * {@code Settled} input.
    */

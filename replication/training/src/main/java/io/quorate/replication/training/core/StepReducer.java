@@ -84,21 +84,22 @@ public final class StepReducer {
     if (spoiled) {
       return;
     }
-    boolean finite;
     try {
-      finite = order.chained() ? add(result.gradient().reader()) : addToTree(result);
+      if (!(order.chained() ? add(result.gradient().reader()) : addToTree(result))) {
+        throw spoil(result, "the gradient has NaN or infinity");
+      }
+      if (result.residual().length() > 0) {
+        GradientCodec written = exactResidual ? GradientCodec.dense() : codec.residualCodec();
+        residuals.put(result.shard(), residual(result, written));
+      }
     } catch (MalformedException e) {
-      spoiled = true;
-      throw new BadResultException(result, e.getMessage());
+      throw spoil(result, e.getMessage());
     }
-    if (!finite) {
-      spoiled = true;
-      throw new BadResultException(result, "the gradient has NaN or infinity");
-    }
-    if (result.residual().length() > 0) {
-      GradientCodec written = exactResidual ? GradientCodec.dense() : codec.residualCodec();
-      residuals.put(result.shard(), residual(result, written));
-    }
+  }
+
+  private BadResultException spoil(ShardResult result, String problem) {
+    spoiled = true;
+    return new BadResultException(result, problem);
   }
 
   /** Joins the subtrees as a binary counter carries; returns whether the sums are finite. */
@@ -140,15 +141,9 @@ public final class StepReducer {
 
   private float[] residual(ShardResult result, GradientCodec written) {
     float[] residual = new float[sum.length];
-    try {
-      written.decodeAdd(result.residual().reader(), residual);
-    } catch (MalformedException e) {
-      spoiled = true;
-      throw new BadResultException(result, e.getMessage());
-    }
+    written.decodeAdd(result.residual().reader(), residual);
     if (!FloatVectorKernels.isFinite(residual)) {
-      spoiled = true;
-      throw new BadResultException(result, "the residual has NaN or infinity");
+      throw spoil(result, "the residual has NaN or infinity");
     }
     return residual;
   }

@@ -37,25 +37,6 @@ public record TrainingState(
     this(step, parameters, slots, residuals, clocks, OptimizerTuning.NONE);
   }
 
-  /** A state in lock step. */
-  TrainingState(long step, float[] parameters, float[][] slots, float[][] residuals) {
-    this(step, parameters, slots, residuals, new long[0]);
-  }
-
-  static TrainingState initial(float[] parameters, int slots, int residuals) {
-    return new TrainingState(
-        0,
-        parameters.clone(),
-        new float[slots][parameters.length],
-        new float[residuals][parameters.length]);
-  }
-
-  /** The state at the start of a job. */
-  public static TrainingState initial(
-      TrainingOptions options, Optimizer optimizer, float[] parameters) {
-    return outline(options, optimizer, parameters).filled();
-  }
-
   /** The initial state with empty vectors for slots and residuals, which a checkpoint may fill. */
   public static TrainingState outline(
       TrainingOptions options, Optimizer optimizer, float[] parameters) {
@@ -117,12 +98,8 @@ public record TrainingState(
             .iterator();
   }
 
-  public static byte[] bytes(float[] values) {
-    return bytes(values, 0, values.length);
-  }
-
   /** Big-endian, like the rest of our formats. */
-  static byte[] bytes(float[] values, int from, int count) {
+  public static byte[] bytes(float[] values, int from, int count) {
     ByteBuffer out = ByteBuffer.allocate(Float.BYTES * count);
     out.asFloatBuffer().put(values, from, count);
     return out.array();

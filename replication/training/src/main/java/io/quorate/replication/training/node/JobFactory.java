@@ -17,9 +17,7 @@ public interface JobFactory {
   RunArguments arguments();
 
   /** Returns whether the application lets a run continue with other settings. */
-  default boolean acceptsOtherSettings() {
-    return false;
-  }
+  boolean acceptsOtherSettings();
 
   RunData<?> data();
 }

@@ -130,8 +130,7 @@ final class StateSaver {
 
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
     isFresh = false;
-    allowsTree =
-        checkpoint.shards().stream().anyMatch(its -> its.name().equals(StateShardCodec.ORDER));
+    allowsTree = StateShardCodec.has(checkpoint, StateShardCodec.ORDER);
     keepsData = !run.isOtherRun(checkpoint);
     traits = keepsData ? ModelTraits.in(itsData) : ModelTraits.NONE;
     data = itsData;

@@ -1,6 +1,5 @@
 package io.quorate.replication.training.node;
 
-import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
@@ -18,6 +17,7 @@ import io.quorate.replication.training.core.TrainingState;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -159,24 +159,26 @@ public final class StateShardCodec {
   /** The lineage of {@code checkpoint}, which is empty if it has none. */
   public static CompletableFuture<RunProvenance> lineageOf(
       CheckpointStore store, CheckpointInfo checkpoint) {
-    if (checkpoint.shards().stream().noneMatch(shard -> shard.name().equals(LINEAGE))) {
-      return CompletableFuture.completedFuture(RunProvenance.NONE);
-    }
-    ByteArrayOutputStream content = new ByteArrayOutputStream();
-    return store
-        .read(checkpoint, LINEAGE, content)
-        .thenApply(read -> RunProvenance.decode(content.toByteArray()));
+    return has(checkpoint, LINEAGE)
+        ? bytes(store, checkpoint, LINEAGE).thenApply(RunProvenance::decode)
+        : CompletableFuture.completedFuture(RunProvenance.NONE);
   }
 
   /** The description of the data that {@code checkpoint} was trained with; empty if unknown. */
   static CompletableFuture<String> dataOf(CheckpointStore store, CheckpointInfo checkpoint) {
-    if (checkpoint.shards().stream().noneMatch(shard -> shard.name().equals(DATA))) {
-      return CompletableFuture.completedFuture("");
-    }
+    return has(checkpoint, DATA)
+        ? bytes(store, checkpoint, DATA).thenApply(text -> new String(text, StandardCharsets.UTF_8))
+        : CompletableFuture.completedFuture("");
+  }
+
+  static boolean has(CheckpointInfo checkpoint, String name) {
+    return checkpoint.shards().stream().anyMatch(shard -> shard.name().equals(name));
+  }
+
+  private static CompletableFuture<byte[]> bytes(
+      CheckpointStore store, CheckpointInfo checkpoint, String name) {
     ByteArrayOutputStream content = new ByteArrayOutputStream();
-    return store
-        .read(checkpoint, DATA, content)
-        .thenApply(read -> content.toString(StandardCharsets.UTF_8));
+    return store.read(checkpoint, name, content).thenApply(read -> content.toByteArray());
   }
 
   /**
@@ -263,13 +265,8 @@ public final class StateShardCodec {
       Map<String, ByteArrayOutputStream> contents,
       SortedMap<String, float[]> vectors,
       TrainingState like) {
-    long[] clocks = new long[0];
-    ByteArrayOutputStream saved = contents.remove(CLOCKS);
-    if (saved != null) {
-      int shards = like.clocks().length > 0 ? like.clocks().length : saved.size() / Long.BYTES;
-      clocks = new long[shards];
-      readClocks(checkpoint, saved.toByteArray(), clocks);
-    }
+    ByteArrayOutputStream saved = contents.get(CLOCKS);
+    long[] clocks = saved == null ? new long[0] : clocks(checkpoint, saved.toByteArray(), like);
     ByteArrayOutputStream tuning = contents.get(TUNING);
     int length = like.parameters().length;
     vectors.forEach(
@@ -315,7 +312,9 @@ public final class StateShardCodec {
         saved.tuning());
   }
 
-  private static void readClocks(CheckpointInfo checkpoint, byte[] content, long[] clocks) {
+  private static long[] clocks(CheckpointInfo checkpoint, byte[] content, TrainingState like) {
+    long[] clocks =
+        new long[like.clocks().length > 0 ? like.clocks().length : content.length / Long.BYTES];
     if (content.length != Long.BYTES * clocks.length) {
       throw new TrainingException(
           "checkpoint "
@@ -325,10 +324,8 @@ public final class StateShardCodec {
               + " bytes of clocks, expected "
               + Long.BYTES * clocks.length);
     }
-    ByteReader in = new ByteReader(content);
-    for (int i = 0; i < clocks.length; i++) {
-      clocks[i] = in.int64();
-    }
+    ByteBuffer.wrap(content).asLongBuffer().get(clocks);
+    return clocks;
   }
 
   private static SortedMap<String, float[]> vectors(TrainingState state) {

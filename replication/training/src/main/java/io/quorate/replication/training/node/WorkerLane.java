@@ -177,10 +177,7 @@ final class WorkerLane<B> {
     if (stages == GradientLaneStages.NONE) {
       return CompletableFuture.completedFuture(true);
     }
-    return onThread(() -> stages.begin(work, () -> !isCurrent(work)))
-        .thenCompose(begun -> begun)
-        .handleAsync((done, failure) -> failure, loop)
-        .thenCompose(failure -> isDone(work, failure));
+    return runStage(work, () -> stages.begin(work, () -> !isCurrent(work)));
   }
 
   /** Sends the data that other nodes need before the result may count. */
@@ -189,11 +186,14 @@ final class WorkerLane<B> {
     if (stages == GradientLaneStages.NONE) {
       return CompletableFuture.completedFuture(result);
     }
-    return onThread(stages::settle)
+    return runStage(work, stages::settle).thenApply(settled -> settled ? result : Optional.empty());
+  }
+
+  private CompletableFuture<Boolean> runStage(Work work, Callable<CompletableFuture<Void>> stage) {
+    return onThread(stage)
         .thenCompose(begun -> begun)
         .handleAsync((done, failure) -> failure, loop)
-        .thenCompose(failure -> isDone(work, failure))
-        .thenApply(settled -> settled ? result : Optional.empty());
+        .thenCompose(failure -> isDone(work, failure));
   }
 
   /**

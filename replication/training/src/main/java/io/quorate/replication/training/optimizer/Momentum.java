@@ -5,6 +5,10 @@ import io.quorate.replication.training.Optimizer;
 /** v = momentum v + g; p = p - rate v. Without momentum it keeps no state. */
 public record Momentum(double rate, double momentum) implements ElementwiseOptimizer {
   public Momentum {
+    requireValid(rate, momentum);
+  }
+
+  static void requireValid(double rate, double momentum) {
     if (!(rate > 0) || Double.isInfinite(rate)) {
       throw new IllegalArgumentException("rate must be more than 0, was " + rate);
     }

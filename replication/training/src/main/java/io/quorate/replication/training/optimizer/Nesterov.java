@@ -5,12 +5,7 @@ import io.quorate.replication.training.Optimizer;
 /** v = momentum v + g; p = p - rate (g + momentum v). */
 public record Nesterov(double rate, double momentum) implements ElementwiseOptimizer {
   public Nesterov {
-    if (!(rate > 0) || Double.isInfinite(rate)) {
-      throw new IllegalArgumentException("rate must be more than 0, was " + rate);
-    }
-    if (!(momentum >= 0 && momentum < 1)) {
-      throw new IllegalArgumentException("momentum must be 0 to less than 1, was " + momentum);
-    }
+    Momentum.requireValid(rate, momentum);
   }
 
   @Override

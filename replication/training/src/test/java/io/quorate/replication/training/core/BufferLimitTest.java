@@ -19,7 +19,7 @@ class BufferLimitTest {
     long resultBytes = (long) Float.BYTES * SimulatedJob.PARAMETERS;
     Optimizer optimizer = Optimizer.sgd(0.01);
     TrainingState state =
-        TrainingState.initial(options, optimizer, new float[SimulatedJob.PARAMETERS]);
+        TrainingState.outline(options, optimizer, new float[SimulatedJob.PARAMETERS]).filled();
     MasterSettings settings =
         new MasterSettings(
             1,

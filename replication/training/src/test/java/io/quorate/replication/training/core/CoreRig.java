@@ -34,7 +34,19 @@ final class CoreRig {
   private long lastId;
 
   CoreRig(long term, TrainingOptions options, TrainingState state, Optimizer optimizer) {
-    this(term, options, state, optimizer, new MasterCore(term, options, state, SimulatedJob.STEPS, 0));
+    this(term, options, state, optimizer, new MasterCore(settings(term, options), state, 0));
+  }
+
+  private static MasterSettings settings(long term, TrainingOptions options) {
+    return new MasterSettings(
+        term,
+        options,
+        SimulatedJob.STEPS,
+        options.limits().checkpointEvery(),
+        MasterSettings.Saves.NEVER,
+        Long.MAX_VALUE,
+        false,
+        ShardSumTree.of(options, true));
   }
 
   CoreRig(
@@ -53,7 +65,8 @@ final class CoreRig {
   static CoreRig of(TrainingOptions options) {
     Optimizer optimizer = SimulatedJob.optimizer(options);
     float[] zeros = new float[SimulatedJob.PARAMETERS];
-    return new CoreRig(1, options, TrainingState.initial(options, optimizer, zeros), optimizer);
+    TrainingState state = TrainingState.outline(options, optimizer, zeros).filled();
+    return new CoreRig(1, options, state, optimizer);
   }
 
   TrainingState begin() {

@@ -147,7 +147,7 @@ class MasterCoreTest {
   private static TrainingMessage.Part notFinite(TrainingMessage.Work work) {
     float[] gradient = new float[SimulatedJob.PARAMETERS];
     gradient[7] = Float.NaN;
-    byte[] encoded = TrainingState.bytes(gradient);
+    byte[] encoded = TrainingState.bytes(gradient, 0, gradient.length);
     byte[] bytes = new byte[Integer.BYTES + encoded.length];
     bytes[3] = (byte) encoded.length;
     System.arraycopy(encoded, 0, bytes, Integer.BYTES, encoded.length);

@@ -90,7 +90,8 @@ class ShardSumTreeTest {
       reducer.add(
           1, LENGTH, new ShardResult(shard, NodeId.of("a"), Loss.NONE, 0, bytes, none), false);
     }
-    TrainingState state = TrainingState.initial(new float[LENGTH], 0, 0);
+    TrainingState state =
+        new TrainingState(0, new float[LENGTH], new float[0][], new float[0][], new long[0]);
     reducer.finish(new MasterEffects.Reduce(1, state, 1, false, false), false);
     return total;
   }

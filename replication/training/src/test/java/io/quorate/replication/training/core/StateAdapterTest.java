@@ -14,7 +14,8 @@ class StateAdapterTest {
 
   @Test
   void another_rate_keeps_the_velocity_another_optimizer_begins_without() {
-    TrainingState like = TrainingState.initial(new float[2], 1, 2);
+    TrainingState like =
+        new TrainingState(0, new float[2], new float[1][2], new float[2][2], new long[0]);
     StateAdapter.Saved saved =
         new StateAdapter.Saved(
             7,

@@ -19,7 +19,7 @@ class TrainingStateTest {
   private static final Optimizer MOMENTUM = Optimizer.momentum(0.01, 0.9);
 
   private static TrainingState begin() {
-    return TrainingState.initial(TOP_K, MOMENTUM, new float[SimulatedJob.PARAMETERS]);
+    return TrainingState.outline(TOP_K, MOMENTUM, new float[SimulatedJob.PARAMETERS]).filled();
   }
 
   /** Trains in this thread. */
@@ -53,7 +53,7 @@ class TrainingStateTest {
   }
 
   private static TrainingState with(TrainingState state, float[][] slots, float[][] residuals) {
-    return new TrainingState(state.step(), state.parameters(), slots, residuals);
+    return new TrainingState(state.step(), state.parameters(), slots, residuals, new long[0]);
   }
 
   @Test

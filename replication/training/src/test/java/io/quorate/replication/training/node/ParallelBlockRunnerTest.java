@@ -60,7 +60,7 @@ class ParallelBlockRunnerTest {
     float[] expected = vector(-1);
     float[][] slots = new float[2][LENGTH];
     TrainingState state =
-        TrainingState.initial(TrainingOptions.of("j", "m", 3, 1), optimizer, expected);
+        TrainingState.outline(TrainingOptions.of("j", "m", 3, 1), optimizer, expected).filled();
 
     for (int step = 0; step < 2; step++) {
       float[] sum = new float[LENGTH];
@@ -98,7 +98,7 @@ class ParallelBlockRunnerTest {
   }
 
   private static ShardResult result(float[] gradient) {
-    byte[] bytes = TrainingState.bytes(gradient);
+    byte[] bytes = TrainingState.bytes(gradient, 0, gradient.length);
     return new ShardResult(
         0,
         NodeId.of("w"),

@@ -36,7 +36,7 @@ class StateShardCodecTest {
     TrainingState state =
         new TrainingState(
             9, new float[] {1, 2}, new float[][] {{3, 4}}, new float[0][], new long[] {4, 3, 2});
-    TrainingState like = TrainingState.initial(free, MOMENTUM, new float[2]);
+    TrainingState like = TrainingState.outline(free, MOMENTUM, new float[2]).filled();
 
     assertThat(saveAndRead(free, state, free, like).join()).isEqualTo(state);
   }
