@@ -61,13 +61,15 @@ class ReplicaTest {
       Traffic traffic = new Traffic();
       fleet.watching = traffic::of;
       start(fleet, workers).master(100).open();
-      fleet.runSteps(4);
-      long before = traffic.bytes();
-      fleet.runSteps(2);
+      // Totals may be under way at the end of a step, but not when the next one's last gradient
+      // begins.
+      Map<Long, Long> bytes = new TreeMap<>();
+      fleet.onModel = (context, model) -> bytes.put(context.step(), traffic.bytes());
+      fleet.runSteps(7);
 
       // Sender and receiver both count the bytes among workers. The master gets one sum.
       double sum = (double) entryBytes * PARAMETERS;
-      double moved = ((traffic.bytes() - before) / 2.0 - sum) / 2;
+      double moved = ((bytes.get(6L) - bytes.get(4L)) / 2.0 - sum) / 2;
       assertThat(moved / (2 * (workers - 1) * sum)).isBetween(1.0, 1.02);
     }
   }
@@ -100,28 +102,88 @@ class ReplicaTest {
     }
   }
 
+  private static Optimizer usersMomentum() {
+    Optimizer momentum = Optimizer.momentum(0.01, 0.9);
+    return new Optimizer() {
+      @Override
+      public String description() {
+        return "own";
+      }
+
+      @Override
+      public int slots() {
+        return 1;
+      }
+
+      @Override
+      public void apply(float[] model, float[] sum, double weight, float[][] state, long step) {
+        momentum.apply(model, sum, weight, state, step);
+      }
+    };
+  }
+
+  private static double meanMillis(Fleet fleet, int from) {
+    return fleet.steps.stream()
+            .skip(from)
+            .mapToLong(StepStats::durationNanos)
+            .average()
+            .orElseThrow()
+        / 1e6;
+  }
+
+  @Test
+  void a_step_across_two_regions_takes_two_round_trips() {
+    try (Fleet fleet = start(fleet(Fleet.job(4)), 4)) {
+      fleet
+          .sim
+          .network()
+          .zone("near", Fleet.MASTER, NodeId.of("w0"), NodeId.of("w1"))
+          .zone("far", NodeId.of("w2"), NodeId.of("w3"))
+          .roundTrip("near", "far", Duration.ofMillis(80));
+
+      fleet.computing = context -> Duration.ofMillis(50);
+      fleet.digest(fleet.master(14));
+
+      assertThat(meanMillis(fleet, 10)).isBetween(50.0 + 2 * 80, 50.0 + 2.5 * 80);
+    }
+  }
+
+  @Test
+  void with_a_users_optimizer_a_step_lasts_less_than_three_transfers_of_the_model() {
+    try (Fleet fleet = start(fleet(Fleet.job(16)), 16)) {
+      fleet.sim.network().bandwidth(100_000_000);
+      fleet.optimizer = usersMomentum();
+      fleet.digest(fleet.master(10));
+
+      double modelMillis = MODEL_BYTES * 8 / 100_000.0;
+      assertThat(meanMillis(fleet, 6)).isLessThan(20 + 3 * modelMillis);
+    }
+  }
+
+  @Test
+  void a_straggler_is_overtaken_at_once_and_fetches_the_state_only_after_steady_steps() {
+    try (Fleet fleet = start(fleet(Fleet.job(4)), 4)) {
+      fleet.sim.network().bandwidth(100_000_000);
+      fleet.computing = context -> Duration.ofMillis(100);
+      fleet.master(100).open();
+      fleet.runSteps(4);
+      int straggler = fleet.computations + 1;
+      fleet.computing = context -> Duration.ofMillis(fleet.computations == straggler ? 600 : 100);
+      fleet.runSteps(16);
+
+      // The copy begins after 150 ms, takes 100, and its worker then exchanges two sums.
+      assertThat(fleet.steps.get(4).copiesStarted()).isEqualTo(1);
+      assertThat(fleet.steps.get(4).durationNanos()).isLessThan(500_000_000);
+      assertThat(fleet.steps.subList(5, 12)).allMatch(step -> step.bytesDown() <= MODEL_BYTES);
+      assertThat(fleet.steps.get(19).bytesDown()).isZero();
+    }
+  }
+
   @Test
   void with_a_users_optimizer_the_workers_exchange_sums_and_pass_the_parameters_on() {
     Optimizer momentum = Optimizer.momentum(0.01, 0.9);
-    Optimizer own =
-        new Optimizer() {
-          @Override
-          public String description() {
-            return "own";
-          }
-
-          @Override
-          public int slots() {
-            return 1;
-          }
-
-          @Override
-          public void apply(float[] model, float[] sum, double weight, float[][] state, long step) {
-            momentum.apply(model, sum, weight, state, step);
-          }
-        };
     try (Fleet fleet = start(fleet(Fleet.job(4)), 4)) {
-      fleet.optimizer = own.clipped(1e9);
+      fleet.optimizer = usersMomentum().clipped(1e9);
 
       assertThat(fleet.digest(fleet.master(STEPS))).isEqualTo(onMaster(fleet.options, momentum));
       assertThat(fleet.steps.get(STEPS - 1).bytesUp()).isEqualTo(MODEL_BYTES);

@@ -22,9 +22,8 @@ import java.util.TreeSet;
  * <p>The gradients of a step are added in the order of a {@link ShardSumTree}, in one of two
  * places. On the master, each result goes to the reducer as soon as the results of all earlier
  * shards have arrived. Among the workers, each adds its own results, and those that have any
- * exchange their sums once all are ready. No state changes before all of them and the master have
- * the total. If the exchange fails, the step is repeated in a new round; see {@link
- * ExchangeBackoff}.
+ * exchange their sums once all are ready. No state changes before the master has the total. If the
+ * exchange fails, the step is repeated in a new round; see {@link ExchangeBackoff}.
  */
 final class LockStepScheduler extends TrainingStepScheduler {
   /** The first steps may begin before enough workers have joined for an all-reduce. */
@@ -159,9 +158,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
             && !(settings.order().chained()
                 && options.shards() > MAX_CHAINED_SHARDS * owners.size());
     if (possible) {
-      assignments.divide(owners, replicas, nowNanos);
-      // An overtaken replica must fetch the state again, so a shorter delay is cheaper than a copy.
-      assignments.postponeCopies(backoff.exchangeNanos());
+      assignments.divide(owners, replicas, backoff.exchangeNanos(), nowNanos);
     }
     return possible;
   }
@@ -235,10 +232,13 @@ final class LockStepScheduler extends TrainingStepScheduler {
   }
 
   /** Excuses the time of a fetch, or a worker without the state would be overtaken in each step. */
-  void fetched(TrainingMessage.Fetch fetch) {
+  void fetched(NodeId worker, TrainingMessage.Fetch fetch) {
     if (phase == Phase.HOLDING) {
       fetchedSlots |= fetch.vector() > 0;
-      assignments.postponeCopies(backoff.exchangeNanos() * fetch.count() / parameters());
+      // A member of the last exchange fetches all but one slice of the parameters from the others.
+      long slices = fetch.vector() == 0 && replicas.contains(worker) ? replicas.size() : 1;
+      long entries = Math.min(parameters(), slices * fetch.count());
+      assignments.postponeCopies(worker, backoff.exchangeNanos() * entries / parameters());
     }
   }
 

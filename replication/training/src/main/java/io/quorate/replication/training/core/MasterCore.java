@@ -370,7 +370,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         failureDetector.piece(asked.nowNanos());
       }
       if (scheduler instanceof LockStepScheduler steps) {
-        steps.fetched(fetch);
+        steps.fetched(asked.from(), fetch);
       }
       scheduler.sent(Float.BYTES * fetch.count());
       effects.add(

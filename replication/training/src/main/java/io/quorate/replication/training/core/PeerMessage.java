@@ -93,14 +93,16 @@ public sealed interface PeerMessage extends TrainingMessage {
   /**
    * To the owner of a segment, which answers with the segment's sum over all shards.
    *
+   * @param wantsTotal false for an empty answer, if the sender could not apply the total
    * @param subtrees the sums that the sender has; none from the master
    * @param floats the segment of each of these sums, as little-endian floats or as bfloat16
    */
-  record Exchange(Round round, int segment, List<Subtree> subtrees, ByteArraySlice floats)
+  record Exchange(
+      Round round, int segment, boolean wantsTotal, List<Subtree> subtrees, ByteArraySlice floats)
       implements OfRound {
     /** Writes all but the floats, which follow. */
     public ByteWriter writeHead(ByteWriter out) {
-      round.write(out.int8(35)).int32(segment).varint(subtrees.size());
+      round.write(out.int8(35)).int32(segment).bool(wantsTotal).varint(subtrees.size());
       subtrees.forEach(subtree -> out.varint(subtree.from()).varint(subtree.to()));
       return out.varint(floats.length());
     }
@@ -214,6 +216,7 @@ public sealed interface PeerMessage extends TrainingMessage {
             new Exchange(
                 Round.read(in),
                 in.int32(),
+                in.bool(),
                 list(in, () -> new Subtree(number(in), number(in))),
                 block(in));
         case 36 -> new Commit(Round.read(in), in.float64(), number(in), in.int32(), block(in));

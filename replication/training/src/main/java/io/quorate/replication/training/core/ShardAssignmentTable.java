@@ -23,8 +23,8 @@ final class ShardAssignmentTable {
    */
   record Assigned(Work work, Optional<NodeId> slow) {}
 
-  /** One computation under way. */
-  private record Attempt(NodeId worker, Work work, long beganNanos)
+  /** One computation under way, which counts as begun once its worker has had time to fetch. */
+  private record Attempt(NodeId worker, Work work, long assignedNanos, long beganNanos)
       implements Stragglers.UnderWay {}
 
   private static final class Shard {
@@ -68,8 +68,8 @@ final class ShardAssignmentTable {
   /** True if the owners have consecutive shards, so that helpers begin with the last ones. */
   private boolean divided;
 
-  /** The time by which copies wait longer in this step. */
-  private long graceNanos;
+  /** The duration of the last exchange; 0 if the master adds the results of this step. */
+  private long exchangeNanos;
 
   ShardAssignmentTable(TrainingOptions options) {
     this.options = options;
@@ -96,16 +96,17 @@ final class ShardAssignmentTable {
     done = 0;
     reduced = 0;
     divided = false;
-    graceNanos = 0;
+    exchangeNanos = 0;
   }
 
   /**
    * Gives consecutive shards to each of {@code workers}. Those among {@code replicas} have the time
    * of one shard to begin, since a worker without a result would miss the step.
    */
-  void divide(List<NodeId> workers, Set<NodeId> replicas, long nowNanos) {
+  void divide(List<NodeId> workers, Set<NodeId> replicas, long exchangeNanos, long nowNanos) {
     divided = true;
     reservedNanos = nowNanos + (measured == 0 ? 0 : Stragglers.median(durations, measured));
+    this.exchangeNanos = exchangeNanos;
     for (int i = 0; i < shards.length; i++) {
       shards[i].owner = Optional.of(workers.get(i * workers.size() / shards.length));
       shards[i].reserved =
@@ -114,8 +115,15 @@ final class ShardAssignmentTable {
     }
   }
 
-  void postponeCopies(long nanos) {
-    graceNanos += nanos;
+  /** Postpones the copies of the work that {@code worker} has now. */
+  void postponeCopies(NodeId worker, long nanos) {
+    for (Shard shard : shards) {
+      shard.attempts.replaceAll(
+          a ->
+              a.worker().equals(worker)
+                  ? new Attempt(worker, a.work(), a.assignedNanos(), a.beganNanos() + nanos)
+                  : a);
+    }
   }
 
   /** From now on any worker may take any shard. */
@@ -210,7 +218,7 @@ final class ShardAssignmentTable {
           Optional<NodeId> slow = shard.attempts.stream().map(Attempt::worker).findFirst();
           Work work = new Work(term, step, index, shard.begun++, lane);
           shard.owner = Optional.of(worker);
-          shard.attempts.add(new Attempt(worker, work, nowNanos));
+          shard.attempts.add(new Attempt(worker, work, nowNanos, nowNanos));
           return new Assigned(work, slow);
         });
   }
@@ -247,13 +255,16 @@ final class ShardAssignmentTable {
     if (blocked ? measured == 0 : early) {
       return Optional.empty();
     }
+    int known = blocked ? measured : done;
+    // An overtaken replica must fetch the state, which costs more than a short shard's delay.
+    long graceNanos = Math.max(0, exchangeNanos - 2 * Stragglers.median(durations, known));
     return Stragglers.find(
         blocked ? Math.min(reduced + 1, limit) : shards.length,
         i -> shards[i].attempts,
         worker,
         options.speculation().multiple(),
         durations,
-        blocked ? measured : done,
+        known,
         nowNanos - graceNanos);
   }
 
@@ -289,7 +300,7 @@ final class ShardAssignmentTable {
     return shards[work.shard()].attempts.stream()
         .filter(attempt -> attempt.work().equals(work))
         .findFirst()
-        .map(attempt -> nowNanos - attempt.beganNanos())
+        .map(attempt -> nowNanos - attempt.assignedNanos())
         .orElse(0L);
   }
 

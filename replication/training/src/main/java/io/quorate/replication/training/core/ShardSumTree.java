@@ -88,10 +88,12 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
     countParts(root(), holders, parts);
     int share = (parameters - 1) / parts.size() + 1;
     int most = Math.min(MAX_MESSAGE_LENGTH, MAX_WAVE_LENGTH / parts.size());
+    // The master gets its total one wave late, which counts more the less each member has to do.
+    int crowd = Math.max(1, parts.size() / 4);
     int longest =
         Math.min(
             most / Collections.max(parts.values()),
-            Math.max(share / MIN_WAVES + 1, MIN_WAVE_LENGTH / parts.size()));
+            Math.max(share / MIN_WAVES + 1, MIN_WAVE_LENGTH / parts.size() / crowd));
     int waves = (share - 1) / Math.max(MIN_SEGMENT_LENGTH, longest) + 1;
     return (share - 1) / waves + 1;
   }

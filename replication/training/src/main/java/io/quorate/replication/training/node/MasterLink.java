@@ -20,6 +20,7 @@ import io.quorate.replication.training.core.TrainingMessage;
 import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -57,6 +58,14 @@ final class MasterLink {
   /** The attempts for one piece of a transfer. */
   private static final int MAX_ATTEMPTS = 5;
 
+  /** A slice is passed on in waves, so that one is relayed while the next leaves the master. */
+  private static final int MAX_WAVES = 16;
+
+  private static final int MIN_WAVE_ENTRIES = 1 << 10;
+
+  /** A worker that has missed a step may soon miss another, so it delays the fetch of the state. */
+  private static final int STEADY_STEPS = 8;
+
   private static final Logger log = LoggerFactory.getLogger(MasterLink.class);
 
   private final Scope scope;
@@ -86,6 +95,9 @@ final class MasterLink {
 
   /** The last commit that this worker would have applied if it had had the optimizer's state. */
   private Optional<PeerMessage.Commit> missed = Optional.empty();
+
+  /** The first step in which this worker may fetch the optimizer's state. */
+  private long steadyStep;
 
   /** The roster of the last committed step, whose members pass on the next parameters. */
   private Optional<PeerMessage.Roster> relays = Optional.empty();
@@ -270,6 +282,7 @@ final class MasterLink {
       // The master has released this worker's shards, and may have changed the history.
       residuals.clear();
       relays = Optional.empty();
+      steadyStep = 0;
       model = SharedModel.none();
     } else {
       throw new TrainingException("master " + leader + " has an outdated term");
@@ -368,39 +381,43 @@ final class MasterLink {
       // Only a worker that keeps pace fetches the optimizer's state, which is larger.
       int count =
           missed
-              .filter(last -> inRound && last.round().step() + 1 == version)
+              .filter(
+                  last -> inRound && last.round().step() + 1 == version && version >= steadyStep)
               .map(PeerMessage.Commit::slots)
               .orElse(0);
       float[] room = model.isFree() ? model.values() : new float[parameters];
       float[][] slots = new float[count][parameters];
       List<NodeId> owners = inRound ? owners(version) : List.of();
-      CompletableFuture<float[]> first =
+      List<CompletableFuture<?>> waves = new ArrayList<>();
+      CompletableFuture<float[]> arrived =
           supplied
               .map(floats -> take(floats, room))
               .orElseGet(
                   () ->
                       owners.isEmpty()
                           ? copy(version, inRound, room)
-                          : fetchSlices(version, owners, true, room));
-      CompletableFuture<float[]> arrived =
-          owners.isEmpty()
-              ? first
-              : first.thenCompose(
-                  own ->
-                      fetchSlices(version, owners, false, room)
-                          .exceptionallyCompose(failure -> fetch(version, 0, room)));
+                          : fetchWaves(version, owners, waves, room));
       for (int i = 0; i < count; i++) {
         int slot = i;
         arrived = arrived.thenCompose(before -> fetch(version, 1 + slot, slots[slot]));
       }
       model = new SharedModel(term, version, room, slots, arrived.thenApply(all -> room));
-      model.relayAfter(first);
+      model.relayAfter(waves);
     }
     model.use();
     return model;
   }
 
+  /** The number of the optimizer's state vectors that this worker has. */
+  int slots() {
+    return model.slots().length;
+  }
+
   void committed(PeerMessage.Roster roster) {
+    long step = roster.round().step();
+    if (relays.filter(last -> last.round().step() + 1 < step).isPresent()) {
+      steadyStep = step + STEADY_STEPS;
+    }
     relays = Optional.of(roster);
   }
 
@@ -413,55 +430,83 @@ final class MasterLink {
         .toList();
   }
 
+  private int waves(List<NodeId> owners) {
+    int entries = parameters / Math.max(1, owners.size());
+    return Math.max(1, Math.min(MAX_WAVES, entries / MIN_WAVE_ENTRIES));
+  }
+
   private RangeCopy.Range slice(int owner, int owners) {
     return new RangeCopy.Range(
         Float.BYTES * ((long) parameters * owner / owners),
         Float.BYTES * (parameters * (owner + 1L) / owners));
   }
 
-  /**
-   * Fetches this worker's {@code own} slice from the master, or else the others from their owners.
-   */
-  private CompletableFuture<float[]> fetchSlices(
-      long version, List<NodeId> owners, boolean own, float[] into) {
+  /** Fetches the parameters, and adds the arrival of each wave of its slice to {@code own}. */
+  private CompletableFuture<float[]> fetchWaves(
+      long version, List<NodeId> owners, List<CompletableFuture<?>> own, float[] into) {
+    CompletableFuture<?> all = CompletableFuture.allOf();
+    int waves = waves(owners);
+    int waveBytes = Float.BYTES * Math.min(parameters / waves, 1 << 24);
+    int flying = 0;
+    for (int i = 0; i < waves; i++) {
+      int wave = i;
+      // With few waves in flight, the master serves all workers in turn. The window was measured
+      // on sums, which also wait for other members, so half of it suffices.
+      flying += sender.window().admits(flying, 2 * waveBytes) ? 1 : 0;
+      CompletableFuture<?> mine =
+          (i < flying ? CompletableFuture.allOf() : own.get(i - flying))
+              .thenCompose(turn -> fetchWave(version, owners, wave, true, into));
+      own.add(i == 0 ? mine : CompletableFuture.allOf(own.get(i - 1), mine));
+      // Earlier requests could fill the node's budget, and keep back the wave that others wait for.
+      all =
+          CompletableFuture.allOf(
+              all, own.get(i).thenCompose(any -> fetchWave(version, owners, wave, false, into)));
+    }
+    return all.thenApply(done -> into).exceptionallyCompose(failure -> fetch(version, 0, into));
+  }
+
+  /** Fetches a wave of this worker's {@code own} slice, or else of all other slices. */
+  private CompletableFuture<Void> fetchWave(
+      long version, List<NodeId> owners, int wave, boolean own, float[] into) {
     int self = owners.indexOf(sender.self());
+    int waves = waves(owners);
     List<Integer> wanted =
         IntStream.range(own ? 0 : 1, own ? 1 : owners.size())
             .mapToObj(i -> (self + i) % owners.size())
             .toList();
-    List<RangeCopy.Range> ranges = wanted.stream().map(i -> slice(i, owners.size())).toList();
+    List<RangeCopy.Range> ranges =
+        wanted.stream().map(i -> slice(i * waves + wave, owners.size() * waves)).toList();
     return transfer(
-            own ? downloads : relayed,
-            ranges,
-            () -> own,
-            pieces(
-                version,
-                0,
-                into,
-                (piece, request) ->
-                    own
-                        ? ask(request)
-                        : sender.ask(owners.get(wanted.get(piece.range())), request)))
-        .thenApply(done -> into);
+        own ? downloads : relayed,
+        ranges,
+        () -> own,
+        pieces(
+            version,
+            0,
+            into,
+            (piece, request) ->
+                own ? ask(request) : sender.ask(owners.get(wanted.get(piece.range())), request)));
   }
 
   /** Answers another worker's request for a part of this worker's slice. */
   CompletableFuture<byte[]> relay(TrainingMessage.Fetch fetch) {
     List<NodeId> owners = owners(fetch.version());
-    RangeCopy.Range own =
-        slice(Math.max(0, owners.indexOf(sender.self())), Math.max(1, owners.size()));
-    long from = (long) Float.BYTES * fetch.from();
+    // The index of the last entry's range, by the inverse of slice().
+    long end = (long) fetch.from() + fetch.count();
+    int waves = waves(owners);
+    long last = (end * owners.size() * waves - 1) / parameters;
+    int self = owners.indexOf(sender.self());
     if (owners.isEmpty()
         || fetch.term() != term
         || model.isAfter(fetch.version())
-        || from < own.from()
-        || from + (long) Float.BYTES * fetch.count() > own.to()) {
+        || (long) Float.BYTES * fetch.from() < slice(self, owners.size()).from()
+        || last / waves != self) {
       return CompletableFuture.failedFuture(
           new RefusedException("worker " + sender.self() + " does not relay " + fetch));
     }
     SharedModel shared = model(fetch.version(), true, Optional.empty());
     return shared
-        .slice()
+        .wave((int) (last % waves))
         .thenApply(
             arrived ->
                 TrainingMessage.Floats.encode(
@@ -475,10 +520,15 @@ final class MasterLink {
 
   /** Takes the committed step by {@code apply} if this worker has the whole state before it. */
   CompletableFuture<?> advance(
-      PeerMessage.Commit commit, BiFunction<float[], float[][], CompletableFuture<float[]>> apply) {
+      PeerMessage.Commit commit,
+      boolean hasTotal,
+      BiFunction<float[], float[][], CompletableFuture<float[]>> apply) {
     long step = commit.round().step();
     float[][] slots = model.slots();
-    if (!model.isOf(term, step) || !model.arrived().isDone() || slots.length != commit.slots()) {
+    if (!hasTotal
+        || !model.isOf(term, step)
+        || !model.arrived().isDone()
+        || slots.length != commit.slots()) {
       missed = Optional.of(commit);
       return CompletableFuture.allOf();
     }

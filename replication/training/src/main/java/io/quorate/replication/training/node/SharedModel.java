@@ -1,5 +1,6 @@
 package io.quorate.replication.training.node;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -17,8 +18,8 @@ final class SharedModel {
   /** The optimizer's state of this version; empty if this worker is no replica. */
   private final float[][] slots;
 
-  /** Completes once the slice that this worker passes on to others is in {@link #values}. */
-  private CompletableFuture<?> slice;
+  /** The waves of the slice that this worker passes on; each completes after the earlier ones. */
+  private List<CompletableFuture<?>> waves = List.of();
 
   /**
    * Parameters that are on their way into {@code values}.
@@ -36,7 +37,6 @@ final class SharedModel {
     this.version = version;
     this.values = values;
     this.arrived = arrived;
-    this.slice = arrived;
   }
 
   /** The placeholder of a worker that has not fetched a model yet; never free. */
@@ -53,12 +53,13 @@ final class SharedModel {
     return version > other;
   }
 
-  void relayAfter(CompletableFuture<?> ownSlice) {
-    slice = ownSlice;
+  void relayAfter(List<CompletableFuture<?>> ownWaves) {
+    waves = ownWaves;
   }
 
-  CompletableFuture<?> slice() {
-    return slice;
+  /** Completes once this worker's slice is in {@link #values} up to that wave. */
+  CompletableFuture<?> wave(int index) {
+    return waves.isEmpty() ? arrived : waves.get(index);
   }
 
   float[][] slots() {

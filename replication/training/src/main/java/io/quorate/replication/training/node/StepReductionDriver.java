@@ -13,7 +13,6 @@ import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.StepReducer;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingState;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -183,25 +182,22 @@ final class StepReductionDriver {
     roster = Optional.of(members);
     sender.meet(members);
     byte[] message = members.encode();
-    List<CompletableFuture<?>> parts = new ArrayList<>();
-    members.members().forEach(member -> parts.add(sender.askPatiently(member.id(), message)));
+    // The members' totals may still be on their way when this node has its own.
+    CompletableFuture<Object> first = new CompletableFuture<>();
     boolean hosted =
         members.members().stream().anyMatch(member -> member.id().equals(sender.self()));
+    for (PeerMessage.Member member : members.members()) {
+      watch(sender.askPatiently(member.id(), message), member.id().equals(sender.self()), first);
+    }
     if (!hosted) {
       room = room.length == parameters ? room : new float[parameters];
       exchange = Optional.of(new SumExchange(sender, order));
-      exchange.get().begin(members, Map.of(), room);
-      parts.add(exchange.get().done());
+      exchange.get().begin(members, Map.of(), room, true);
+      watch(exchange.get().done(), true, first);
     }
     long number = members.round().number();
-    CompletableFuture<?> all = CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new));
-    // The first failure counts at once, since other members may wait for the failed one.
-    parts.forEach(
-        part ->
-            part.whenComplete(
-                (done, failure) ->
-                    Optional.ofNullable(failure).ifPresent(all::completeExceptionally)));
-    all.thenApply(done -> hosted ? host.worker().orElseThrow().total(members.round()) : room)
+    first
+        .thenApply(done -> hosted ? host.worker().orElseThrow().total(members.round()) : room)
         .whenComplete(
             (sum, failure) -> {
               if (failure != null) {
@@ -214,6 +210,13 @@ final class StepReductionDriver {
                 core.accept(new MasterCore.Gathered(number, clock.getAsLong()));
               }
             });
+  }
+
+  /** Ends the exchange with this node's {@code own} part, or with the failure of any part. */
+  private static void watch(CompletableFuture<?> part, boolean own, CompletableFuture<Object> end) {
+    (own ? part.thenAccept(end::complete) : part)
+        .whenComplete(
+            (done, failure) -> Optional.ofNullable(failure).ifPresent(end::completeExceptionally));
   }
 
   /**

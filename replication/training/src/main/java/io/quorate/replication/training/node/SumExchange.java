@@ -54,6 +54,7 @@ final class SumExchange {
 
   private Map<Subtree, float[]> parts;
   private float[] total;
+  private boolean wantsTotal;
   private int segments;
   private int nextSegment;
   private int flyingWaves;
@@ -68,8 +69,14 @@ final class SumExchange {
     return done;
   }
 
-  /** Begins to fill {@code total}, which may be the array of one of the {@code parts}. */
-  void begin(PeerMessage.Roster roster, Map<Subtree, float[]> parts, float[] total) {
+  /**
+   * Begins to fill {@code total}, which may be the array of one of the {@code parts}.
+   *
+   * @param wantsTotal false to fill only this node's own segments, which halves its traffic
+   */
+  void begin(
+      PeerMessage.Roster roster, Map<Subtree, float[]> parts, float[] total, boolean wantsTotal) {
+    this.wantsTotal = wantsTotal;
     this.roster = roster;
     this.parts = parts;
     this.total = total;
@@ -134,26 +141,23 @@ final class SumExchange {
     int bytes = tree.entryBytes() * count(segment) * parts.size();
     ByteArraySlice length = new ByteArraySlice(new byte[0], 0, bytes);
     ByteWriter head =
-        new PeerMessage.Exchange(roster.round(), segment, List.copyOf(parts.keySet()), length)
+        new PeerMessage.Exchange(
+                roster.round(), segment, wantsTotal, List.copyOf(parts.keySet()), length)
             .writeHead(new ByteWriter().int8(TrainingMessage.VERSION));
     byte[] message = encode(head, parts.values(), segment);
     return sender
         .askPatiently(owner(segment), message)
         .thenAccept(
             answer -> {
-              ByteArraySlice floats =
-                  TrainingRequestSender.content(answer, tree.entryBytes() * count(segment));
-              if (!done.isDone()) {
-                read(
-                    floats.array(),
-                    floats.from(),
-                    total,
-                    segment * roster.length(),
-                    count(segment));
-                arrived(segment);
+              if (wantsTotal && !done.isDone()) {
+                int count = count(segment);
+                ByteArraySlice floats =
+                    TrainingRequestSender.content(answer, tree.entryBytes() * count);
+                read(floats.array(), floats.from(), total, segment * roster.length(), count);
+                sender.channel().recycle(floats.array());
               }
+              arrived(segment);
               sender.channel().recycle(message);
-              sender.channel().recycle(floats.array());
             })
         .whenComplete((read, failure) -> Optional.ofNullable(failure).ifPresent(this::stop));
   }
@@ -183,8 +187,9 @@ final class SumExchange {
     }
     if (summed.get(segment) && waiting.containsKey(segment)) {
       for (Asked asked : waiting.remove(segment).values()) {
-        ByteWriter head = TrainingMessage.Floats.head(tree.entryBytes() * count(segment));
-        asked.request.respondAndRecycle(encode(head, List.of(total), segment));
+        List<float[]> sums = asked.message.wantsTotal() ? List.of(total) : List.of();
+        int bytes = tree.entryBytes() * count(segment) * sums.size();
+        asked.request.respondAndRecycle(encode(TrainingMessage.Floats.head(bytes), sums, segment));
         sender.channel().recycle(asked.request.payload());
       }
     }

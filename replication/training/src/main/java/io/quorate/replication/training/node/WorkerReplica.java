@@ -53,6 +53,12 @@ final class WorkerReplica {
     /** Null before the exchange. */
     PeerMessage.Roster roster;
 
+    boolean wantsTotal;
+    long rosterNanos;
+
+    /** The wait for the commit and the rest of the total, once the next step has begun. */
+    long patienceNanos = COMMIT_NANOS;
+
     Sums(PeerMessage.Round round, boolean chained) {
       this.round = round;
       this.tree = ShardSumTree.of(link.options(), chained);
@@ -69,6 +75,12 @@ final class WorkerReplica {
   /** Null outside of a round. */
   private Sums sums;
 
+  /** The vectors of state that the last commit needed; -1 if this worker could not hold them. */
+  private int neededSlots;
+
+  /** The value of {@link MasterLink#joins} at that commit. The master's own worker gets none. */
+  private long commitJoins = -1;
+
   WorkerReplica(Environment environment, Scope scope, MasterLink link, GradientPool pool) {
     this.scope = scope;
     this.link = link;
@@ -78,16 +90,27 @@ final class WorkerReplica {
     this.blocks = ParallelBlockRunner.of(environment, job);
   }
 
-  /** Enters the round of {@code task}, once the last round's commit has had time to arrive. */
+  /** Enters the round of {@code task}. */
   CompletableFuture<Void> begin(TrainingMessage.Task task) {
-    Work work = task.work();
-    if (sums != null && sums.exchange.done().isDone() && work.step() == sums.round.step() + 1) {
-      CompletableFuture<Void> committed = sums.committed;
-      if (!committed.isDone() && !sums.exchange.done().isCompletedExceptionally()) {
-        scope.schedule(COMMIT_NANOS, () -> committed.complete(null));
-        return committed.thenCompose(over -> begin(task));
-      }
+    return committedBefore(task.work().step()).thenRun(() -> enter(task));
+  }
+
+  /** Completes once the commit that leads to {@code step} has had time to take effect. */
+  private CompletableFuture<Void> committedBefore(long step) {
+    Sums own = sums;
+    if (own == null
+        || own.roster == null
+        || step != own.round.step() + 1
+        || own.committed.isDone()
+        || own.exchange.done().isCompletedExceptionally()) {
+      return CompletableFuture.allOf();
     }
+    scope.schedule(own.patienceNanos, () -> own.committed.complete(null));
+    return own.committed;
+  }
+
+  private void enter(TrainingMessage.Task task) {
+    Work work = task.work();
     PeerMessage.Round round = new PeerMessage.Round(work.term(), work.step(), task.round());
     if (!isIn(round)) {
       end();
@@ -96,7 +119,6 @@ final class WorkerReplica {
     if (sums == null) {
       pool.shrink();
     }
-    return CompletableFuture.allOf();
   }
 
   private boolean isIn(PeerMessage.Round round) {
@@ -164,7 +186,7 @@ final class WorkerReplica {
 
   void serve(Request request, TrainingMessage message) {
     if (message instanceof TrainingMessage.Fetch fetch) {
-      answer(request, link.relay(fetch));
+      answer(request, committedBefore(fetch.version()).thenCompose(over -> link.relay(fetch)));
     } else if (!(message instanceof PeerMessage.OfRound asked) || !isIn(asked.round())) {
       request.refuse("node " + link.sender().self() + " is not the master, nor in that round");
     } else if (message instanceof PeerMessage.Exchange exchange) {
@@ -172,6 +194,7 @@ final class WorkerReplica {
     } else if (message instanceof PeerMessage.Roster roster) {
       Sums own = sums;
       own.roster = roster;
+      own.rosterNanos = scope.nowNanos();
       answer(
           request,
           own.added
@@ -179,7 +202,9 @@ final class WorkerReplica {
               .thenApply(total -> new TrainingMessage.Taken().encode()));
     } else if (message instanceof PeerMessage.Commit commit) {
       request.respond(new TrainingMessage.Taken().encode());
-      commit(commit);
+      Sums own = sums;
+      own.patienceNanos += scope.nowNanos() - own.rosterNanos;
+      own.exchange.done().thenAccept(total -> commit(own, commit, total));
     }
   }
 
@@ -199,7 +224,8 @@ final class WorkerReplica {
       own.exchange.stop(new RefusedException("no gradient is known to count"));
     } else if (own == sums) {
       link.sender().meet(roster);
-      own.exchange.begin(roster, own.parts, own.parts.values().iterator().next());
+      own.wantsTotal = commitJoins != own.joins || link.slots() == neededSlots;
+      own.exchange.begin(roster, own.parts, own.parts.values().iterator().next(), own.wantsTotal);
     }
     return own.exchange.done();
   }
@@ -213,14 +239,16 @@ final class WorkerReplica {
     return sums.exchange.done().getNow(null);
   }
 
-  private void commit(PeerMessage.Commit commit) {
-    Sums own = sums;
-    float[] total = own.exchange.done().getNow(null);
+  private void commit(Sums own, PeerMessage.Commit commit, float[] total) {
     link.committed(own.roster);
-    if (commit.optimizer().length() > 0 && pool.reserveSlots(commit.slots())) {
+    commitJoins = own.joins;
+    boolean usable = commit.optimizer().length() > 0 && pool.reserveSlots(commit.slots());
+    neededSlots = usable ? commit.slots() : -1;
+    if (usable) {
       own.parts.values().remove(total);
       link.advance(
               commit,
+              own.wantsTotal,
               (parameters, slots) ->
                   scope.blocking(thread, () -> apply(commit, parameters, total, slots)))
           .whenComplete((applied, failure) -> pool.give(total));

@@ -36,8 +36,8 @@ class PeerMessageTest {
         new PeerMessage.Roster(round, List.of(new PeerMessage.Member(NodeId.of("a"), address)), 7),
         "22" + TERM + "020601016103683a3907");
     all.put(
-        new PeerMessage.Exchange(round, 7, List.of(new ShardSumTree.Subtree(2, 4)), bytes),
-        "23" + TERM + "020600000007010204020809");
+        new PeerMessage.Exchange(round, 7, true, List.of(new ShardSumTree.Subtree(2, 4)), bytes),
+        "23" + TERM + "02060000000701010204020809");
     all.put(
         new PeerMessage.Commit(round, 2, 3, 7, bytes),
         "24" + TERM + "020640000000000000000300000007020809");
