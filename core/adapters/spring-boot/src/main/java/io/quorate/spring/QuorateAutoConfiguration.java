@@ -238,8 +238,8 @@ public class QuorateAutoConfiguration {
 
   @Bean
   static EagerBeanFilter quorateEagerBeans(
-      ConfigurableListableBeanFactory beans, org.springframework.core.env.Environment settings) {
-    return new EagerBeanFilter(beans, !TopicDeclaration.bind(settings).isEmpty());
+      ConfigurableListableBeanFactory beans, ApplicationContext context) {
+    return new EagerBeanFilter(beans, !TopicDeclaration.bind(context.getEnvironment()).isEmpty());
   }
 
   @Bean
