@@ -149,6 +149,22 @@ class SlowDeploymentTest {
   }
 
   @Test
+  void the_remedy_for_a_blocked_retry_is_to_restart_the_node_that_blocks_it() {
+    isBroken = true;
+    start("a b c", "a b c");
+    assertThatThrownBy(() -> model("c")).hasMessageContaining("bad row");
+    isBroken = false;
+    deploy("a b", 1);
+    fleet.run(PAUSE_SECONDS);
+
+    assertThat(fleet.report("a", "training").reports("problems").toString())
+        .contains("restart c too")
+        .doesNotContain("restart a");
+    deploy("c", 1);
+    assertThat(model("a").step()).isEqualTo(4);
+  }
+
+  @Test
   void each_deployment_retries_a_failed_run_once() {
     isBroken = true;
     start("a b c", "a b");

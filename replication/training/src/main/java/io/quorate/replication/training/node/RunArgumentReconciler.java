@@ -16,6 +16,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -171,9 +172,21 @@ final class RunArgumentReconciler {
         "it requests "
             + request.summary()
             + (blockers.isEmpty() ? "" : ", which is blocked by " + blockers),
-        "open the job in the same way on its other nodes, or restart "
-            + self
-            + " with their arguments");
+        remedy(request, blockers));
+  }
+
+  /** A node that is restarted after a failure requests a retry again, whatever its arguments. */
+  private String remedy(RunRequest request, List<NodeId> blockers) {
+    if (!request.summary().equals(RunRequest.RETRY)) {
+      return "open the job in the same way on its other nodes, or restart "
+          + self
+          + " with their arguments";
+    }
+    return blockers.isEmpty()
+        ? "open the job on another node too"
+        : blockers.stream()
+            .map(NodeId::value)
+            .collect(Collectors.joining(", ", "restart ", " too"));
   }
 
   /** Withdraws this node's request, and ignores comparisons that are under way. */
@@ -418,7 +431,7 @@ final class RunArgumentReconciler {
             state.attempt(),
             0,
             String.join(" ", length, arguments.plan().settings(), opened.difference()).strip(),
-            opened.difference().isEmpty() ? "a retry" : opened.difference());
+            opened.difference().isEmpty() ? RunRequest.RETRY : opened.difference());
     time(0);
     StandingRequest.Grant grant =
         (run, now, starters) ->

@@ -15,6 +15,9 @@ import java.util.Optional;
  * @param summary the request as operators see it
  */
 record RunRequest(long after, long laterRun, String arguments, String summary) {
+  /** The summary of a request that changes nothing. */
+  static final String RETRY = "a retry";
+
   static RunRequest ofRun(long after, long run) {
     return new RunRequest(after, run, "", "run " + run);
   }
