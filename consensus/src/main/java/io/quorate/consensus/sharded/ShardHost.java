@@ -132,6 +132,9 @@ final class ShardHost implements AgreedLayout.Follower {
     boolean busy;
     int pause;
 
+    /** The layout of the last attempt, whose failure delays no work for a later layout. */
+    ShardLayout attempted;
+
     Replica(
         ConsistentStore<byte[], byte[]> store,
         LockSweeper sweeper,
@@ -362,7 +365,7 @@ final class ShardHost implements AgreedLayout.Follower {
       if (shard == 0 && status.role() == Role.LEADER && rounds % ZONE_ROUNDS == 0) {
         checkZones();
       }
-      if (replica.busy || replica.pause-- > 0) {
+      if (replica.busy || (replica.pause-- > 0 && layout.equals(replica.attempted))) {
         continue;
       }
       if (status.role() == Role.LEADER) {
@@ -541,6 +544,7 @@ final class ShardHost implements AgreedLayout.Follower {
   /** Starts no other work on {@code replica} until {@code work} has ended. */
   private void begin(Replica replica, CompletableFuture<Void> work) {
     replica.busy = true;
+    replica.attempted = layout;
     work.whenCompleteAsync(
         (done, failure) -> {
           replica.busy = false;

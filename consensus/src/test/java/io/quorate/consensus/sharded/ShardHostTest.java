@@ -184,6 +184,29 @@ class ShardHostTest {
     }
   }
 
+  @Test
+  void a_failed_transfer_of_leadership_delays_no_later_move() {
+    try (ShardCluster cluster = new ShardCluster(1, 7)) {
+      List<NodeId> ids = cluster.ids;
+      form(cluster, 3, 6, options(8, 3));
+      // The new member cannot take over within two election timeouts.
+      cluster
+          .simulation
+          .network()
+          .zone("near", ids.subList(0, 6).toArray(NodeId[]::new))
+          .zone("far", ids.get(6))
+          .roundTrip("near", "far", Duration.ofMillis(800));
+      cluster.await(cluster.store(0).addMember(ids.get(6), LIMIT));
+      cluster.simulation.run(Duration.ofSeconds(3));
+
+      long startNanos = cluster.simulation.nowNanos();
+      cluster.await(cluster.store(0).removeMember(ids.get(5), LIMIT));
+
+      assertThat(Duration.ofNanos(cluster.simulation.nowNanos() - startNanos))
+          .isLessThan(Duration.ofSeconds(15));
+    }
+  }
+
   private static List<Integer> shardsOf(ShardLayout layout, NodeId node) {
     return IntStream.range(0, layout.shards())
         .filter(shard -> layout.owners(shard).contains(node))
