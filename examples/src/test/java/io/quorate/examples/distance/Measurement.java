@@ -35,7 +35,7 @@ record Measurement(double share, double traffic, double seconds, Times beside, T
     }
   }
 
-  /** The data of a transfer: four seconds of the link, or two for each pass of a model. */
+  /** The data of a transfer: four seconds of the link, or eight for a model and its gradients. */
   static long bytesOf(Subject subject, Layout layout) {
     return layout.bitsPerSecond() / 8 * (subject == Subject.GRADIENTS ? 8 : 4);
   }

@@ -244,7 +244,8 @@ final class Site {
       case CHECKPOINT ->
           checkpoints.save(
               1, Map.of(), Map.of("w", ShardSource.of(new byte[bytes])), SaveProgress.NONE);
-      case GRADIENTS -> train(bytes / (2 * STEPS * Float.BYTES));
+      // The worker fetches the model once, and sends a gradient in each step.
+      case GRADIENTS -> train(bytes / ((1 + STEPS) * Float.BYTES));
       default -> throw new IllegalArgumentException(subject + " begins by itself");
     };
   }
