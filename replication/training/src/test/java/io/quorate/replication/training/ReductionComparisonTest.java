@@ -165,6 +165,14 @@ class ReductionComparisonTest {
   }
 
   @Test
+  void blocked_relays_cost_a_new_worker_one_timeout_and_not_one_for_each_wave() {
+    // A firewall closes while a replacement fetches the parameters from the other workers.
+    Outcome outcome = run(Job.of(391), false);
+
+    assertThat(outcome.steps.get(8).durationNanos()).isBetween(1_000_000_000L, 2_000_000_000L);
+  }
+
+  @Test
   void the_default_has_the_masters_bits_and_95_percent_of_jobs_take_at_most_a_quarter_longer() {
     List<Double> ratios = new ArrayList<>();
     int[] seeds = IntStream.range(0, SEEDS).toArray();

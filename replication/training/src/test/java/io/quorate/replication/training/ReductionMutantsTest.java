@@ -64,7 +64,7 @@ class ReductionMutantsTest {
         bug(
             "an exchange counts although a member has frozen in it",
             "core.LockStepScheduler",
-            "failRound(SLOW, nowNanos);",
+            "repeat(SLOW, nowNanos);",
             "gathered(new MasterCore.Gathered(reduction, nowNanos));",
             "bits of the model"),
         bug(

@@ -150,14 +150,14 @@ class ReductionTest {
   }
 
   @Test
-  void a_firewall_moves_the_step_to_the_master_after_one_more_attempt() {
+  void a_firewall_moves_the_step_to_the_master_after_one_attempt() {
     try (Fleet fleet = holding(Long.MAX_VALUE)) {
       runUntilAllAreBegun(fleet);
       fleet.sim.network().block(fleet.workers.get(0).id(), fleet.workers.get(1).id());
       fleet.runSteps(1);
 
       assertThat(fleet.steps.get(2).bytesUp()).isGreaterThanOrEqualTo(9 * MODEL_BYTES);
-      assertThat(fleet.computations).isEqualTo(3 * 9);
+      assertThat(fleet.computations).isEqualTo(2 * 9 + fleet.steps.get(2).copiesStarted());
     }
   }
 

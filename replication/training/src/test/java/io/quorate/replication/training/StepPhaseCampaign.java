@@ -16,7 +16,8 @@ public final class StepPhaseCampaign {
   /** Each phase with each fault. */
   static final int CASES = Phase.values().length * Fault.values().length;
 
-  private static final int STEPS = 12;
+  /** Outlasts the 16 steps that the master takes after an exchange has stalled. */
+  private static final int STEPS = 24;
 
   private enum Phase {
     GRADIENT,

@@ -2,16 +2,16 @@ package io.quorate.replication.training.core;
 
 /**
  * Decides when the workers' exchange is abandoned, and for how many steps. An exchange fails if it
- * takes longer than a whole step through the master. The first failure only changes the roster.
- * Each further one leaves twice as many steps to the master, until as many exchanges in a row
- * succeed.
+ * takes longer than a whole step through the master, or loses a member. The first failure only
+ * changes the roster, unless the exchange has stalled, as it would again behind a firewall. Each
+ * further one leaves twice as many steps to the master, until as many exchanges in a row succeed.
  */
 final class ExchangeBackoff {
   /** Shorter stalls come from threads and garbage collection, and are not worth a repetition. */
-  private static final long MIN_STALL_NANOS = 250_000_000;
+  private static final long MIN_STALL_NANOS = 100_000_000;
 
-  private static final int FIRST_PAUSE_STEPS = 8;
-  private static final int MAX_DOUBLINGS = 5;
+  private static final int FIRST_PAUSE_STEPS = 16;
+  private static final int MAX_DOUBLINGS = 4;
 
   /** The beginning of the present computation or exchange. */
   private long beganNanos;
@@ -23,6 +23,9 @@ final class ExchangeBackoff {
 
   /** The duration of the last good exchange. */
   private long exchangeNanos;
+
+  /** The time after which the present exchange has stalled. */
+  private long limitNanos;
 
   private int failures;
   private int pauseSteps;
@@ -43,16 +46,20 @@ final class ExchangeBackoff {
   }
 
   /** Begins an exchange. Before it, the workers may have fetched {@code moreThanParameters}. */
-  void exchange(long nowNanos, boolean moreThanParameters) {
+  void exchange(long nowNanos, int members, boolean moreThanParameters) {
+    long computingNanos = nowNanos - beganNanos;
     if (!measured && !moreThanParameters) {
       // The upload of the gradients would take at most as long as download and computation.
-      masterNanos = Math.max(masterNanos, 2 * (nowNanos - beganNanos));
+      masterNanos = Math.max(masterNanos, 2 * computingNanos);
     }
+    // The master's link would carry the exchange of each member, and a repetition computes again.
+    long repetitionNanos = 2 * members * exchangeNanos + computingNanos / 2;
+    limitNanos = exchangeNanos == 0 ? masterNanos : Math.min(masterNanos, repetitionNanos);
     beganNanos = nowNanos;
   }
 
   boolean isLate(long nowNanos) {
-    return nowNanos - beganNanos > MIN_STALL_NANOS + masterNanos;
+    return nowNanos - beganNanos > MIN_STALL_NANOS + limitNanos;
   }
 
   /** Ends an exchange, and returns whether it was quick enough. */

@@ -271,8 +271,8 @@ final class LockStepScheduler extends TrainingStepScheduler {
             && counts(work, ShardResult.header(work.shard(), worker, loss, ready.crc()), nowNanos);
     if (counts && assignments.done() == options.shards()) {
       phase = Phase.GATHERING;
-      backoff.exchange(nowNanos, fetchedSlots);
       replicas = new TreeSet<>(assignments.holders());
+      backoff.exchange(nowNanos, replicas.size(), fetchedSlots);
       effects.add(
           new MasterCore.Gather(
               new PeerMessage.Roster(
@@ -583,7 +583,8 @@ final class LockStepScheduler extends TrainingStepScheduler {
       String limit = " took more than " + options.limits().stepTimeout();
       abort("step " + state.step() + limit + ", still " + delay() + timeOutAdvice());
     } else if (phase == Phase.GATHERING && backoff.isLate(nowNanos)) {
-      failRound(SLOW, nowNanos);
+      backOff(SLOW, true);
+      repeat(SLOW, nowNanos);
     } else {
       noticeStall(tally.beganNanos(), nowNanos, () -> "step " + state.step() + " is " + delay());
     }

@@ -445,6 +445,7 @@ final class MasterLink {
   private CompletableFuture<float[]> fetchWaves(
       long version, List<NodeId> owners, List<CompletableFuture<?>> own, float[] into) {
     CompletableFuture<?> all = CompletableFuture.allOf();
+    CompletableFuture<TrainingMessage> failed = new CompletableFuture<>();
     int waves = waves(owners);
     int waveBytes = Float.BYTES * Math.min(parameters / waves, 1 << 24);
     int flying = 0;
@@ -455,19 +456,25 @@ final class MasterLink {
       flying += sender.window().admits(flying, 2 * waveBytes) ? 1 : 0;
       CompletableFuture<?> mine =
           (i < flying ? CompletableFuture.allOf() : own.get(i - flying))
-              .thenCompose(turn -> fetchWave(version, owners, wave, true, into));
+              .thenCompose(turn -> fetchWave(version, owners, wave, true, failed, into));
       own.add(i == 0 ? mine : CompletableFuture.allOf(own.get(i - 1), mine));
       // Earlier requests could fill the node's budget, and keep back the wave that others wait for.
       all =
           CompletableFuture.allOf(
-              all, own.get(i).thenCompose(any -> fetchWave(version, owners, wave, false, into)));
+              all,
+              own.get(i).thenCompose(any -> fetchWave(version, owners, wave, false, failed, into)));
     }
     return all.thenApply(done -> into).exceptionallyCompose(failure -> fetch(version, 0, into));
   }
 
   /** Fetches a wave of this worker's {@code own} slice, or else of all other slices. */
   private CompletableFuture<Void> fetchWave(
-      long version, List<NodeId> owners, int wave, boolean own, float[] into) {
+      long version,
+      List<NodeId> owners,
+      int wave,
+      boolean own,
+      CompletableFuture<TrainingMessage> failed,
+      float[] into) {
     int self = owners.indexOf(sender.self());
     int waves = waves(owners);
     List<Integer> wanted =
@@ -485,7 +492,21 @@ final class MasterLink {
             0,
             into,
             (piece, request) ->
-                own ? ask(request) : sender.ask(owners.get(wanted.get(piece.range())), request)));
+                own
+                    ? ask(request)
+                    : askRelay(owners.get(wanted.get(piece.range())), request, failed)));
+  }
+
+  /** Sends nothing once a relay has {@code failed}, since each wave would wait for its timeout. */
+  private CompletableFuture<TrainingMessage> askRelay(
+      NodeId relay, byte[] request, CompletableFuture<TrainingMessage> failed) {
+    return failed.isDone()
+        ? failed
+        : sender
+            .ask(relay, request)
+            .whenComplete(
+                (answer, failure) ->
+                    Optional.ofNullable(failure).ifPresent(failed::completeExceptionally));
   }
 
   /** Answers another worker's request for a part of this worker's slice. */
