@@ -100,8 +100,14 @@ class ReadmeFiguresTest {
           rates(source.row("dense", "52 s", "FastAPI with batches"), "Quorate", "peer");
       case "serving: a ranker whose limit is the runtime" ->
           rates(source.row("ranker", "8 s", "FastAPI"), "Quorate", "peer");
-      case "training: 1 million parameters on two workers" ->
-          figures(source.row("AdamW with `fused=True`"), "ratio", "lowest", "highest");
+      case "training: a step with 1 million parameters on two nodes" ->
+          figures(
+              source.row("1 million"),
+              "Quorate's step, ms",
+              "DDP's step, ms",
+              "ratio of speeds",
+              "lowest",
+              "highest");
       case "Raft: fsynced puts of 100 B on the leader of three processes, with TLS" ->
           rates(source.row("puts, 100 B", "256"), "Quorate", "peer");
       case "sharded store: puts of 100 B on three nodes" ->
