@@ -41,7 +41,7 @@
   </modules>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
     <!-- One time stamp in every archive: the same sources give the same bytes. -->
@@ -58,7 +58,7 @@
     <!-- The examples' JSON. -->
     <gson.version>2.15.0</gson.version>
     <!-- The adapters for ONNX and gRPC: the library, and the compiler of messages. -->
-    <protobuf-java.version>4.36.2</protobuf-java.version>
+    <protobuf-java.version>4.37.1</protobuf-java.version>
 
     <!-- The adapter for PyTorch calls a part of DJL without a stable API: run all its tests after an update. -->
     <djl.version>0.36.0</djl.version>
@@ -145,7 +145,7 @@
       <dependency>
         <groupId>com.google.errorprone</groupId>
         <artifactId>error_prone_annotations</artifactId>
-        <version>2.51.0</version>
+        <version>2.54.0</version>
       </dependency>
       <dependency>
         <groupId>org.assertj</groupId>
@@ -304,7 +304,7 @@
         </plugin>
         <plugin>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <useModulePath>false</useModulePath>
             <trimStackTrace>false</trimStackTrace>
@@ -348,13 +348,13 @@
         </plugin>
         <plugin>
           <artifactId>maven-source-plugin</artifactId>
-          <version>3.4.0</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <artifactId>maven-javadoc-plugin</artifactId>
           <version>3.12.0</version>
           <configuration>
-            <release>17</release>
+            <release>25</release>
             <doclint>all,-missing</doclint>
             <failOnWarnings>${javadoc.strict}</failOnWarnings>
             <notimestamp>true</notimestamp>
@@ -371,12 +371,12 @@
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>build-helper-maven-plugin</artifactId>
-          <version>3.6.2</version>
+          <version>3.9.1</version>
         </plugin>
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>exec-maven-plugin</artifactId>
-          <version>3.6.4</version>
+          <version>3.8.1</version>
         </plugin>
         <plugin>
           <groupId>org.cyclonedx</groupId>
@@ -388,7 +388,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.7.0</version>
+        <version>3.8.0</version>
         <executions>
           <execution>
             <id>rules</id>
@@ -398,10 +398,10 @@
             <configuration>
               <rules>
                 <requireJavaVersion>
-                  <version>[17,)</version>
+                  <version>[25,)</version>
                 </requireJavaVersion>
                 <requireMavenVersion>
-                  <version>[3.8,)</version>
+                  <version>[3.10,)</version>
                 </requireMavenVersion>
                 <dependencyConvergence/>
                 <requirePluginVersions/>

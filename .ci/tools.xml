@@ -27,16 +27,15 @@
       <artifactId>junit-platform-launcher</artifactId>
       <version>6.1.3</version>
     </dependency>
-    <!-- The newest of both that run on JDK 17. -->
     <dependency>
       <groupId>com.google.googlejavaformat</groupId>
       <artifactId>google-java-format</artifactId>
-      <version>1.28.0</version>
+      <version>2.0.0</version>
     </dependency>
     <dependency>
       <groupId>com.google.errorprone</groupId>
       <artifactId>error_prone_core</artifactId>
-      <version>2.42.0</version>
+      <version>2.54.0</version>
     </dependency>
     <!-- A plugin of Error Prone that checks the JSpecify annotations. -->
     <dependency>

@@ -7,7 +7,7 @@ check_catalog() {
   local uncatalogued refused how=rolling width=3 # These clusters mostly wait.
   uncatalogued=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
   refused=$("$here/released" "$(grep ^c564213 .ci/released)")
-  javac --release 17 -d "$work/catalog" -cp "$uncatalogued/jars/*:$uncatalogued/lib/*" \
+  javac --release 25 -d "$work/catalog" -cp "$uncatalogued/jars/*:$uncatalogued/lib/*" \
     "$here"/catalog/io/quorate/compatibility/*.java
   [ "$SCALE" = small ] || how=renewing
   each upgrades "stopped $uncatalogued" "stopped $refused" "$how $newest"

@@ -10,7 +10,7 @@ check_data() {
   sed 's/System.currentTimeMillis()/& - Long.getLong("age.millis")/' \
     core/src/main/java/io/quorate/core/runtime/SystemClock.java >"$work/clock/SystemClock.java"
   grep -q age.millis "$work/clock/SystemClock.java" || fail "SystemClock does not call System.currentTimeMillis()"
-  javac --release 17 -d "$work/clock" -cp "$(path_of "$work")" "$work/clock/SystemClock.java"
+  javac --release 25 -d "$work/clock" -cp "$(path_of "$work")" "$work/clock/SystemClock.java"
 
   for commit in "${commits[@]}"; do
     names+=("${commit:0:7}")

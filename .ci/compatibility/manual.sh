@@ -17,7 +17,7 @@ check_manual() {
     tests+=("$(basename "$(dirname "$file")").$(basename "$file" .java)")
   done
   # The tests and their helpers are no programs of the manual, so they are compiled against their own release.
-  javac --release 17 -nowarn -proc:none -d "$manual/classes" -cp "$newest/jars/*:$newest/lib/*:$tools/*" \
+  javac --release 25 -nowarn -proc:none -d "$manual/classes" -cp "$newest/jars/*:$newest/lib/*:$tools/*" \
     -sourcepath "$(source_path)" "$here"/manual/io/quorate/compatibility/*.java $(manual_programs) \
     $(printf '%s\n' "${tests[@]}" | tr . / | sed "s#.*#$manual_tests/&.java#")
 
@@ -49,7 +49,7 @@ try_manual() { # try_manual NAME VERSION TEST...
   path="$classes:$manual/classes:$2/jars/*:$newest/lib/*:$tools/*"
   mapfile -t sources < <(manual_programs)
   : >"$log"
-  until javac --release 17 -nowarn -proc:none -Xmaxerrs 10000 -d "$classes" -cp "$path" "${sources[@]}" 2>"$log.javac"; do
+  until javac --release 25 -nowarn -proc:none -Xmaxerrs 10000 -d "$classes" -cp "$path" "${sources[@]}" 2>"$log.javac"; do
     broken=$(sed -n 's/:[0-9]*: error: .*//p' "$log.javac" | sort -u)
     [ -n "$broken" ] || { cat "$log.javac"; fail "the compiler has failed"; }
     { sed 's#.*/#FAILED #' <<<"$broken"; cat "$log.javac"; } >>"$log"

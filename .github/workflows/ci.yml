@@ -47,8 +47,14 @@ jobs:
       - uses: actions/setup-java@v6
         with:
           distribution: temurin
-          java-version: 17
+          # Cassandra's server needs 17. The last version is the default.
+          java-version: |
+            17
+            25
           cache: maven
+      - name: Use the Maven of releases
+        run: |
+          .mvn/mvnw --batch-mode --version | sed -n 's#^Maven home: \(.*\)#\1/bin#p' >> "$GITHUB_PATH"
       - run: bash .ci/run ${{ env.SCALE == 'full' && 'all' || '' }} ${{ matrix.parts }}
         env:
           MODULES: ${{ matrix.modules }}
@@ -70,7 +76,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        parts: [netty, build regions, build applications, kubernetes, release, jdk25]
+        parts: [netty, build regions, build applications, kubernetes, release]
     steps:
       - uses: actions/checkout@v7
         with:
@@ -78,10 +84,11 @@ jobs:
       - uses: actions/setup-java@v6
         with:
           distribution: temurin
-          java-version: |
-            25
-            17
+          java-version: 25
           cache: maven
+      - name: Use the Maven of releases
+        run: |
+          .mvn/mvnw --batch-mode --version | sed -n 's#^Maven home: \(.*\)#\1/bin#p' >> "$GITHUB_PATH"
       - run: bash .ci/run all ${{ matrix.parts }}
       - uses: actions/upload-artifact@v7
         if: failure()

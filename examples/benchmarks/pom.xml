@@ -28,7 +28,7 @@
       <dependency>
         <groupId>org.jgroups</groupId>
         <artifactId>jgroups</artifactId>
-        <version>5.5.7.Final</version>
+        <version>5.5.9.Final</version>
       </dependency>
     </dependencies>
   </dependencyManagement>
@@ -135,12 +135,12 @@
     <dependency>
       <groupId>com.google.guava</groupId>
       <artifactId>guava</artifactId>
-      <version>33.5.0-jre</version>
+      <version>33.8.0-jre</version>
     </dependency>
     <dependency>
       <groupId>com.dynatrace.hash4j</groupId>
       <artifactId>hash4j</artifactId>
-      <version>0.22.0</version>
+      <version>0.32.0</version>
     </dependency>
     <dependency>
       <groupId>net.spy</groupId>
@@ -190,7 +190,7 @@
     <dependency>
       <groupId>org.jgroups</groupId>
       <artifactId>jgroups-raft</artifactId>
-      <version>1.1.4.Final</version>
+      <version>1.1.6.Final</version>
     </dependency>
     <dependency>
       <groupId>com.alipay.sofa</groupId>
@@ -220,7 +220,7 @@
     <dependency>
       <groupId>com.esotericsoftware</groupId>
       <artifactId>kryo</artifactId>
-      <version>5.6.2</version>
+      <version>5.7.1</version>
     </dependency>
 
     <!-- The peer of locks and counters. -->
@@ -232,7 +232,7 @@
     <dependency>
       <groupId>org.apache.zookeeper</groupId>
       <artifactId>zookeeper</artifactId>
-      <version>3.9.5</version>
+      <version>3.10.0</version>
       <exclusions>
         <exclusion>
           <groupId>ch.qos.logback</groupId>

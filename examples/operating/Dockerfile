@@ -1,2 +1,2 @@
-FROM eclipse-temurin:17-jre
+FROM eclipse-temurin:25-jre
 COPY examples/target/examples.jar /examples.jar

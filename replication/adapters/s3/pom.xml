@@ -16,7 +16,7 @@
   <description>Copies of checkpoints and training data in an S3 bucket</description>
 
   <properties>
-    <awssdk.version>2.61.4</awssdk.version>
+    <awssdk.version>2.61.10</awssdk.version>
   </properties>
 
   <dependencies>

@@ -18,7 +18,7 @@
   <properties>
     <javadoc.strict>false</javadoc.strict>
     <spark.version>4.3.0</spark.version>
-    <!-- What Spark asks for on JDK 17 and later. -->
+    <!-- Spark needs these packages open. -->
     <test.jvm.opens>--add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.lang.invoke=ALL-UNNAMED --add-opens=java.base/java.lang.reflect=ALL-UNNAMED --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/java.net=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/java.util=ALL-UNNAMED --add-opens=java.base/java.util.concurrent=ALL-UNNAMED --add-opens=java.base/java.util.concurrent.atomic=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED --add-opens=java.base/sun.nio.cs=ALL-UNNAMED --add-opens=java.base/sun.util.calendar=ALL-UNNAMED</test.jvm.opens>
     <!-- Spark's own dependencies differ among themselves; they are the cluster's, not ours. -->
     <enforcer.skip>true</enforcer.skip>

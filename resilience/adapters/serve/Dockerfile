@@ -1,4 +1,4 @@
-FROM eclipse-temurin:17-jre
+FROM eclipse-temurin:25-jre
 # glibc then returns the memory of closed models to the system.
 ENV MALLOC_MMAP_THRESHOLD_=131072 MALLOC_ARENA_MAX=2
 COPY resilience/adapters/serve/target/quorate-serve.jar consensus/adapters/cli/target/quorate-cli.jar /

@@ -24,7 +24,7 @@ public final class Hello {
   private Hello() {}
 
   public static void main(String[] args) throws Exception {
-    ExecutorService threads = threads();
+    ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     NodeId self = NodeId.of("hello");
     Path directory = Files.createTempDirectory("hello");
     try (Environment node =
@@ -55,13 +55,5 @@ public final class Hello {
     } finally {
       threads.shutdown();
     }
-  }
-
-  private static ExecutorService threads() throws ReflectiveOperationException {
-    if (Runtime.version().feature() < 21) {
-      return Executors.newSingleThreadExecutor();
-    }
-    return (ExecutorService)
-        Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
   }
 }

@@ -53,9 +53,9 @@ class CapacityTest {
   private static long allocated(Runnable work) {
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     work.run();
-    long before = threads.getThreadAllocatedBytes(Thread.currentThread().getId());
+    long before = threads.getThreadAllocatedBytes(Thread.currentThread().threadId());
     work.run();
-    return threads.getThreadAllocatedBytes(Thread.currentThread().getId()) - before;
+    return threads.getThreadAllocatedBytes(Thread.currentThread().threadId()) - before;
   }
 
   @Test

@@ -71,7 +71,7 @@ class LivePlacementTest {
   @Test
   void a_lookup_allocates_nothing() {
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
-    long self = Thread.currentThread().getId();
+    long self = Thread.currentThread().threadId();
     for (Partitioner<String> placement : Samples.all(Samples.zoned(20, 4), 3)) {
       String[] out = new String[3];
       boolean table = placement instanceof CellPlacement<String>;

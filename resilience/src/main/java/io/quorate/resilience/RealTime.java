@@ -1,9 +1,5 @@
 package io.quorate.resilience;
 
-import java.security.AccessControlContext;
-import java.security.AccessController;
-import java.security.PrivilegedAction;
-import java.security.ProtectionDomain;
 import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
@@ -208,16 +204,12 @@ public final class RealTime {
   }
 
   /** A daemon that takes over nothing from the calling thread. */
-  @SuppressWarnings("removal") // JDK 17 still hands the caller's access control context down
   private static Thread thread(Runnable task, String name) {
     ThreadGroup group = Thread.currentThread().getThreadGroup();
     while (group.getParent() != null) {
       group = group.getParent();
     }
-    ThreadGroup top = group;
-    PrivilegedAction<Thread> made = () -> new Thread(top, task, name, 0, false);
-    Thread thread =
-        AccessController.doPrivileged(made, new AccessControlContext(new ProtectionDomain[0]));
+    Thread thread = new Thread(group, task, name, 0, false);
     thread.setDaemon(true);
     thread.setPriority(Thread.NORM_PRIORITY);
     // In an executable jar, only the loader of this class sees those of the application.

@@ -445,11 +445,6 @@ final class SyncCall {
         : ((Guard.AttemptWork<R, Exception>) work).call(attempt);
   }
 
-  @SuppressWarnings("deprecation") // Thread.threadId came with Java 19
-  static long threadId() {
-    return Thread.currentThread().getId();
-  }
-
   /** The attempt as a synchronous callee sees it; it is never hedged. */
   private static final class SyncAttempt extends ControlledAttempt {
     private final int number;

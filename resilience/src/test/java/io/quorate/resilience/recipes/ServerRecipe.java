@@ -33,7 +33,7 @@ final class ServerRecipe {
 
   HttpServer start(InetSocketAddress address, ExecutorService threads) throws IOException {
     HttpServer server = HttpServer.create(address, 1000);
-    server.setExecutor(threads); // Executors.newVirtualThreadPerTaskExecutor() from Java 21 on
+    server.setExecutor(threads); // such as Executors.newVirtualThreadPerTaskExecutor()
     server.createContext("/rank", this::answer);
     server.start();
     return server;

@@ -22,20 +22,12 @@ import org.junit.jupiter.api.Test;
 class ServerRecipeTest {
   private final HttpClient client = HttpClient.newHttpClient();
 
-  /** Virtual threads where the JDK has them. */
-  private static ExecutorService threads() throws ReflectiveOperationException {
-    return Runtime.version().feature() < 21
-        ? Executors.newCachedThreadPool()
-        : (ExecutorService)
-            Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
-  }
-
   private interface Client {
     CompletableFuture<HttpResponse<String>> ask(String timeoutMillis);
   }
 
   private void serve(Callable<String> model, Check check) throws Exception {
-    ExecutorService threads = threads();
+    ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     HttpServer server = new ServerRecipe(model).start(address, threads);
     URI uri = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/rank");

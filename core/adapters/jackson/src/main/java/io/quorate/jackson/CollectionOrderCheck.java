@@ -8,6 +8,9 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.PriorityQueue;
+import java.util.SequencedCollection;
+import java.util.SequencedMap;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -21,9 +24,8 @@ import tools.jackson.databind.JavaType;
  * bytes. An order is part of the value if the declared type or a comparator defines it.
  */
 final class CollectionOrderCheck {
-  /** By name, since they need Java 21. */
-  private static final Set<String> SEQUENCED =
-      Set.of("java.util.SequencedCollection", "java.util.SequencedSet", "java.util.SequencedMap");
+  private static final Set<Class<?>> SEQUENCED =
+      Set.of(SequencedCollection.class, SequencedSet.class, SequencedMap.class);
 
   private static final String REMEDY =
       ". Use a List if the order matters. Otherwise declare a Set or a Map without a comparator,"
@@ -67,7 +69,7 @@ final class CollectionOrderCheck {
   private static boolean isLinked(Class<?> declared) {
     return LinkedHashSet.class.isAssignableFrom(declared)
         || LinkedHashMap.class.isAssignableFrom(declared)
-        || SEQUENCED.contains(declared.getName());
+        || SEQUENCED.contains(declared);
   }
 
   private static boolean isSorted(Class<?> declared) {

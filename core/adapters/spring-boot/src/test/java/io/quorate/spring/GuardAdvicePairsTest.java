@@ -22,8 +22,6 @@ import java.util.concurrent.locks.LockSupport;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledForJreRange;
-import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -209,7 +207,6 @@ class GuardAdvicePairsTest {
 
   @ParameterizedTest
   @MethodSource("pairs")
-  @EnabledForJreRange(min = JRE.JAVA_21, disabledReason = "needs virtual threads")
   void the_rules_hold_on_virtual_threads(Set<Advice> pair) throws Exception {
     SimpleAsyncTaskExecutor threads = new SimpleAsyncTaskExecutor();
     threads.setVirtualThreads(true);

@@ -91,7 +91,7 @@ class DeterminismTest {
     return output;
   }
 
-  /** One java for each installed feature release from 17 on, this one for its own. */
+  /** One java for each installed feature release from 25 on, this one for its own. */
   private static TreeMap<Integer, Path> releases() throws IOException {
     TreeMap<Integer, Path> found = new TreeMap<>();
     Path mine = Path.of(System.getProperty("java.home"));
@@ -107,7 +107,7 @@ class DeterminismTest {
           for (String line : Files.readAllLines(release)) {
             if (line.matches("JAVA_VERSION=\"(\\d+)[.\\d]*.*\"")) {
               int feature = Integer.parseInt(line.replaceAll("^\\D*(\\d+).*", "$1"));
-              if (feature >= 17) {
+              if (feature >= 25) {
                 found.putIfAbsent(feature, java);
               }
             }

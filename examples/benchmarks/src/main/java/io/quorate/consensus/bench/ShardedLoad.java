@@ -103,7 +103,7 @@ final class ShardedLoad implements AutoCloseable {
         .collect(
             Collectors.toMap(
                 thread -> thread,
-                thread -> ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.getId())));
+                thread -> ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.threadId())));
   }
 
   private static long writeCalls() {
