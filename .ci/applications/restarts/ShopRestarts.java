@@ -145,12 +145,11 @@ public final class ShopRestarts {
   private void audit() throws Exception {
     SpringProcesses.await("the last orders", () -> database.lastOrders().equals(lastOrders));
     Map<String, Long> expected = new TreeMap<>();
-    lastOrders.forEach(
-        (customer, last) -> {
-          long cents = last * (last + 1) / 2;
-          expected.put("customer:" + customer, -cents);
-          expected.merge("revenue", cents, Long::sum);
-        });
+    lastOrders.forEach((customer, last) -> {
+      long cents = last * (last + 1) / 2;
+      expected.put("customer:" + customer, -cents);
+      expected.merge("revenue", cents, Long::sum);
+    });
     Map<String, Long> found = database.balances();
     SpringProcesses.require(
         found.equals(expected), "the books do not balance: " + found + " instead of " + expected);

@@ -302,10 +302,9 @@ public final class CatalogUpgrade {
         "a node does not serve the model " + version,
         () ->
             nodes.values().stream()
-                .allMatch(
-                    node ->
-                        node.apply("serves ada").equals("true")
-                            && node.apply("predict ada").equals(version)));
+                .allMatch(node ->
+                    node.apply("serves ada").equals("true")
+                        && node.apply("predict ada").equals(version)));
   }
 
   private void everywhere(String... commands) {

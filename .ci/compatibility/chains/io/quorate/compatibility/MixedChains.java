@@ -113,15 +113,14 @@ public final class MixedChains {
     int number = next++;
     leader
         .put("k" + number, number + PADDING)
-        .whenComplete(
-            (version, failure) -> {
-              if (failure != null) {
-                failures.add(failure);
-              } else if (!ended) {
-                acknowledged.add(number);
-                repeatPut(leader);
-              }
-            });
+        .whenComplete((version, failure) -> {
+          if (failure != null) {
+            failures.add(failure);
+          } else if (!ended) {
+            acknowledged.add(number);
+            repeatPut(leader);
+          }
+        });
   }
 
   private void requireAllValues(SimNode<ChainNode> node) {

@@ -64,15 +64,14 @@ final class StoredTransfers {
 
   private void transferEndlessly(int pair, Acknowledged acknowledged) {
     CompletableFuture<Long> transferred = transfer(pair);
-    transferred.whenComplete(
-        (balance, failure) -> {
-          if (failure != null) {
-            failure.printStackTrace();
-            Runtime.getRuntime().halt(1);
-          }
-          acknowledged.note("transfer", pair);
-          transferEndlessly(pair, acknowledged);
-        });
+    transferred.whenComplete((balance, failure) -> {
+      if (failure != null) {
+        failure.printStackTrace();
+        Runtime.getRuntime().halt(1);
+      }
+      acknowledged.note("transfer", pair);
+      transferEndlessly(pair, acknowledged);
+    });
   }
 
   private void transferInAllPairs() {

@@ -87,11 +87,10 @@ public final class Data {
                 .withListen(address)
                 .insecure(),
             network);
-    environments.forEach(
-        (peer, its) -> {
-          its.transport().setPeer(id, address);
-          environment.transport().setPeer(peer, its.transport().address());
-        });
+    environments.forEach((peer, its) -> {
+      its.transport().setPeer(id, address);
+      environment.transport().setPeer(peer, its.transport().address());
+    });
     environments.put(id, environment);
     return environment;
   }

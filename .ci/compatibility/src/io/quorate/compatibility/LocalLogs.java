@@ -37,39 +37,35 @@ final class LocalLogs implements AutoCloseable {
   /** Completes with the entry's index once it is durable. */
   CompletableFuture<Long> append(String entry) {
     CompletableFuture<Long> index = new CompletableFuture<>();
-    loop.execute(
-        () -> {
-          long its = log.nextIndex();
-          long position = log.append(entry.getBytes(StandardCharsets.UTF_8));
-          log.durable(position)
-              .whenComplete(
-                  (done, failure) -> {
-                    if (failure == null) {
-                      index.complete(its);
-                    } else {
-                      index.completeExceptionally(failure);
-                    }
-                  });
-        });
+    loop.execute(() -> {
+      long its = log.nextIndex();
+      long position = log.append(entry.getBytes(StandardCharsets.UTF_8));
+      log.durable(position)
+          .whenComplete((done, failure) -> {
+            if (failure == null) {
+              index.complete(its);
+            } else {
+              index.completeExceptionally(failure);
+            }
+          });
+    });
     return index;
   }
 
   CompletableFuture<String> read(long index) {
     CompletableFuture<String> entry = new CompletableFuture<>();
-    loop.execute(
-        () -> {
-          if (index >= log.nextIndex()) {
-            entry.complete("missing");
-            return;
-          }
-          CompletableFuture<List<byte[]>> reading = log.read(index, 1);
-          reading.whenComplete(
-              (found, failure) ->
-                  entry.complete(
-                      failure == null
-                          ? new String(found.get(0), StandardCharsets.UTF_8)
-                          : String.valueOf(failure)));
-        });
+    loop.execute(() -> {
+      if (index >= log.nextIndex()) {
+        entry.complete("missing");
+        return;
+      }
+      CompletableFuture<List<byte[]>> reading = log.read(index, 1);
+      reading.whenComplete((found, failure) ->
+          entry.complete(
+              failure == null
+                  ? new String(found.get(0), StandardCharsets.UTF_8)
+                  : String.valueOf(failure)));
+    });
     return entry;
   }
 

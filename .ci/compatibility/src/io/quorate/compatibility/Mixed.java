@@ -156,21 +156,19 @@ public final class Mixed {
     }
     node.service()
         .failure()
-        .ifPresent(
-            reason -> {
-              throw new AssertionError(node.id() + " has stopped: " + reason);
-            });
+        .ifPresent(reason -> {
+          throw new AssertionError(node.id() + " has stopped: " + reason);
+        });
   }
 
   private void attempt(SimNode<Stores> node, String store, String key, boolean[] done) {
     read("reader", node, store, key)
-        .whenComplete(
-            (value, failure) -> {
-              done[0] |= failure == null;
-              if (!done[0]) {
-                simulation.at(Duration.ofMillis(100), () -> attempt(node, store, key, done));
-              }
-            });
+        .whenComplete((value, failure) -> {
+          done[0] |= failure == null;
+          if (!done[0]) {
+            simulation.at(Duration.ofMillis(100), () -> attempt(node, store, key, done));
+          }
+        });
   }
 
   private CompletableFuture<?> operate(String client, SimNode<Stores> node, String key) {
@@ -191,9 +189,8 @@ public final class Mixed {
     var call = history.invoke(client, new Register.Read(store + "/" + key));
     return node.service()
         .get(store, key)
-        .whenComplete(
-            (value, failure) ->
-                end(call, failure == null ? Register.Output.found(value) : null, failure));
+        .whenComplete((value, failure) ->
+            end(call, failure == null ? Register.Output.found(value) : null, failure));
   }
 
   private static void end(

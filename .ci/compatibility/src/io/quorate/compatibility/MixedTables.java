@@ -54,16 +54,15 @@ public final class MixedTables {
     AtomicLong term = new AtomicLong();
     List<SimNode<TableNode>> nodes =
         IDS.stream()
-            .map(
-                id ->
-                    simulation.node(
-                        id,
-                        environment -> {
-                          connect(environment);
-                          var version = versions.get(random.nextInt(versions.size()));
-                          return Version.startOn(simulation.node(id), version)
-                              .open(environment, term.incrementAndGet());
-                        }))
+            .map(id ->
+                simulation.node(
+                    id,
+                    environment -> {
+                      connect(environment);
+                      var version = versions.get(random.nextInt(versions.size()));
+                      return Version.startOn(simulation.node(id), version)
+                          .open(environment, term.incrementAndGet());
+                    }))
             .toList();
     long step = 0;
     for (int restart = 0; restart < RESTARTS; restart++) {

@@ -140,16 +140,15 @@ public final class Node {
     } catch (RuntimeException e) {
       answer = CompletableFuture.failedFuture(e);
     }
-    answer.whenComplete(
-        (value, failure) -> {
-          if (failure == null) {
-            say(words[0] + " ok " + value);
-          } else {
-            Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-            boolean refused = cause instanceof OperationException e && !e.mayHaveTakenEffect();
-            say(words[0] + (refused ? " refused " : " maybe ") + cause);
-          }
-        });
+    answer.whenComplete((value, failure) -> {
+      if (failure == null) {
+        say(words[0] + " ok " + value);
+      } else {
+        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+        boolean refused = cause instanceof OperationException e && !e.mayHaveTakenEffect();
+        say(words[0] + (refused ? " refused " : " maybe ") + cause);
+      }
+    });
   }
 
   private CompletableFuture<?> carryOut(String what, String key, String value, String[] words) {
@@ -181,16 +180,15 @@ public final class Node {
     return services
         .strong
         .get(key)
-        .thenCompose(
-            found -> {
-              if (!found.map(Versioned::value).orElse(NONE).equals(expected)) {
-                return CompletableFuture.completedFuture(false);
-              }
-              return (found.isEmpty()
-                      ? services.strong.putIfAbsent(key, value)
-                      : services.strong.compareAndSet(key, found.get().version(), value))
-                  .thenApply(Optional::isPresent);
-            });
+        .thenCompose(found -> {
+          if (!found.map(Versioned::value).orElse(NONE).equals(expected)) {
+            return CompletableFuture.completedFuture(false);
+          }
+          return (found.isEmpty()
+                  ? services.strong.putIfAbsent(key, value)
+                  : services.strong.compareAndSet(key, found.get().version(), value))
+              .thenApply(Optional::isPresent);
+        });
   }
 
   private CompletableFuture<String> lock(String name) {
@@ -198,10 +196,9 @@ public final class Node {
         new DistributedLock(
             services.strong, name, environment.self().value(), Duration.ofSeconds(10));
     return lock.tryAcquire()
-        .thenApply(
-            held -> {
-              held.ifPresent(its -> locks.put(name, its));
-              return held.map(its -> "" + its.fencingToken()).orElse(NONE);
-            });
+        .thenApply(held -> {
+          held.ifPresent(its -> locks.put(name, its));
+          return held.map(its -> "" + its.fencingToken()).orElse(NONE);
+        });
   }
 }

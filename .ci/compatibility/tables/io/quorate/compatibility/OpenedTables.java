@@ -91,20 +91,19 @@ public final class OpenedTables implements TableNode {
   private CompletableFuture<Long> check(ParameterTable table, IntToDoubleFunction valueAfter) {
     return store
         .lookup(table, LongStream.range(0, KEYS).toArray(), Duration.ofSeconds(10))
-        .thenApply(
-            found -> {
-              for (int key = 0; key < KEYS; key++) {
-                int uses = usesBefore(found.step(), key);
-                float value = found.values()[(key + 1) * table.width() - 1];
-                if (Math.abs(value - valueAfter.applyAsDouble(uses)) > 1e-4) {
-                  throw new IllegalStateException(
-                      String.format(
-                          "row %d of %s is %s after step %d, although the key was used %d times",
-                          key, table.name(), value, found.step(), uses));
-                }
-              }
-              return found.step();
-            });
+        .thenApply(found -> {
+          for (int key = 0; key < KEYS; key++) {
+            int uses = usesBefore(found.step(), key);
+            float value = found.values()[(key + 1) * table.width() - 1];
+            if (Math.abs(value - valueAfter.applyAsDouble(uses)) > 1e-4) {
+              throw new IllegalStateException(
+                  String.format(
+                      "row %d of %s is %s after step %d, although the key was used %d times",
+                      key, table.name(), value, found.step(), uses));
+            }
+          }
+          return found.step();
+        });
   }
 
   /** The keys are used in turn. */

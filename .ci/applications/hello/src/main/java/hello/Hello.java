@@ -39,14 +39,13 @@ public final class Hello {
       Guard guard = Guard.named("hello").retry(Retry.idempotent(3)).build();
       String found =
           threads
-              .submit(
-                  () -> {
-                    strong.put("key", "strong").join();
-                    eventual.put("key", "eventual").join();
-                    return guard.call(() -> strong.get("key").join().orElseThrow().value())
-                        + " and "
-                        + eventual.get("key").join().value().orElseThrow();
-                  })
+              .submit(() -> {
+                strong.put("key", "strong").join();
+                eventual.put("key", "eventual").join();
+                return guard.call(() -> strong.get("key").join().orElseThrow().value())
+                    + " and "
+                    + eventual.get("key").join().value().orElseThrow();
+              })
               .get();
       NodeId owner =
           ConsistentHashRing.of(Member.all(List.of(self), NodeId::value), RingOptions.defaults())

@@ -140,29 +140,28 @@ class ShutdownOrderTest {
   @Test
   void locked_work_ends_before_stores_and_other_beans_are_destroyed() {
     application(Stores.class)
-        .run(
-            context -> {
-              Supplier<CompletableFuture<Void>> writer = writer(context);
-              Pool pool = context.getBean(Pool.class);
-              CompletableFuture<Void> closing = waitForWork(context);
-              CompletableFuture<Void> begun = new CompletableFuture<>();
-              CompletableFuture<Void> work =
-                  context
-                      .getBean(Coordination.class)
-                      .lock("payouts")
-                      .withLock(
-                          MINUTE,
-                          held -> {
-                            begun.complete(null);
-                            return closing.thenCompose(now -> writer.get());
-                          });
-              begun.join();
+        .run(context -> {
+          Supplier<CompletableFuture<Void>> writer = writer(context);
+          Pool pool = context.getBean(Pool.class);
+          CompletableFuture<Void> closing = waitForWork(context);
+          CompletableFuture<Void> begun = new CompletableFuture<>();
+          CompletableFuture<Void> work =
+              context
+                  .getBean(Coordination.class)
+                  .lock("payouts")
+                  .withLock(
+                      MINUTE,
+                      held -> {
+                        begun.complete(null);
+                        return closing.thenCompose(now -> writer.get());
+                      });
+          begun.join();
 
-              context.close();
+          context.close();
 
-              assertThat(work).succeedsWithin(MINUTE);
-              assertThat(pool.closed).isTrue();
-            });
+          assertThat(work).succeedsWithin(MINUTE);
+          assertThat(pool.closed).isTrue();
+        });
   }
 
   @Configuration
@@ -189,45 +188,43 @@ class ShutdownOrderTest {
   @Test
   void a_configuration_is_destroyed_once_after_its_own_beans_and_before_its_stores() {
     application(Farewell.class)
-        .run(
-            context -> {
-              Farewell configuration = context.getBean(Farewell.class);
-              QuorumStore<String, String> carts = configuration.carts();
-              carts.ready().join();
-              CompletableFuture<?> written =
-                  waitForWork(context).thenApply(now -> carts.put("ada", "tea").join());
+        .run(context -> {
+          Farewell configuration = context.getBean(Farewell.class);
+          QuorumStore<String, String> carts = configuration.carts();
+          carts.ready().join();
+          CompletableFuture<?> written =
+              waitForWork(context).thenApply(now -> carts.put("ada", "tea").join());
 
-              context.close();
+          context.close();
 
-              assertThat(written).succeedsWithin(MINUTE);
-              assertThat(configuration.destroyed).containsExactly("buffer", "configuration");
-            });
+          assertThat(written).succeedsWithin(MINUTE);
+          assertThat(configuration.destroyed).containsExactly("buffer", "configuration");
+        });
   }
 
   @Test
   void a_running_handler_ends_before_the_stores_are_destroyed() {
     application(Stores.class)
-        .run(
-            context -> {
-              Supplier<CompletableFuture<Void>> writer = writer(context);
-              MessageBus bus = busWithOrders(context.getBean(MessageBus.class));
-              CompletableFuture<Void> begun = new CompletableFuture<>();
-              CompletableFuture<Void> work = waitForWork(context).thenCompose(now -> writer.get());
-              bus.subscribe(
-                      "orders",
-                      SubscribeOptions.group("billing"),
-                      order -> {
-                        begun.complete(null);
-                        work.join();
-                      })
-                  .join();
-              bus.publish("orders", Message.of("tea")).join();
-              begun.join();
+        .run(context -> {
+          Supplier<CompletableFuture<Void>> writer = writer(context);
+          MessageBus bus = busWithOrders(context.getBean(MessageBus.class));
+          CompletableFuture<Void> begun = new CompletableFuture<>();
+          CompletableFuture<Void> work = waitForWork(context).thenCompose(now -> writer.get());
+          bus.subscribe(
+                  "orders",
+                  SubscribeOptions.group("billing"),
+                  order -> {
+                    begun.complete(null);
+                    work.join();
+                  })
+              .join();
+          bus.publish("orders", Message.of("tea")).join();
+          begun.join();
 
-              context.close();
+          context.close();
 
-              assertThat(work).succeedsWithin(MINUTE);
-            });
+          assertThat(work).succeedsWithin(MINUTE);
+        });
   }
 
   private static MessageBus busWithOrders(MessageBus bus) {
@@ -338,14 +335,13 @@ class ShutdownOrderTest {
       classes = {Annotated.class, Named.class, Inferred.class, Provided.class, Scheduled.class})
   void a_destroy_method_may_take_a_lock(Class<?> configuration) {
     application(configuration)
-        .run(
-            context -> {
-              LastLock bean = context.getBean(LastLock.class);
+        .run(context -> {
+          LastLock bean = context.getBean(LastLock.class);
 
-              context.close();
+          context.close();
 
-              assertThat(bean.outcome).contains("stored");
-            });
+          assertThat(bean.outcome).contains("stored");
+        });
   }
 
   /** Stands for a client with a listener that uses the node. */
@@ -392,15 +388,14 @@ class ShutdownOrderTest {
   @Test
   void a_bean_is_destroyed_before_the_users_of_the_node_in_its_list() {
     application(Buffered.class)
-        .run(
-            context -> {
-              Buffer buffer = context.getBean(Buffer.class);
-              assertThat(buffer.clients).hasSize(1);
+        .run(context -> {
+          Buffer buffer = context.getBean(Buffer.class);
+          assertThat(buffer.clients).hasSize(1);
 
-              context.close();
+          context.close();
 
-              assertThat(buffer.flushed).isTrue();
-            });
+          assertThat(buffer.flushed).isTrue();
+        });
   }
 
   @Configuration
@@ -420,16 +415,15 @@ class ShutdownOrderTest {
   @Test
   void a_client_that_is_older_than_the_node_outlives_the_work_despite_its_listener() {
     application(OlderClient.class)
-        .run(
-            context -> {
-              Client client = context.getBean(Client.class);
-              CompletableFuture<Boolean> wasClosed =
-                  waitForWork(context).thenApply(now -> client.closed);
+        .run(context -> {
+          Client client = context.getBean(Client.class);
+          CompletableFuture<Boolean> wasClosed =
+              waitForWork(context).thenApply(now -> client.closed);
 
-              context.close();
+          context.close();
 
-              assertThat(wasClosed).isCompletedWithValue(false);
-            });
+          assertThat(wasClosed).isCompletedWithValue(false);
+        });
   }
 
   static final class BatchWriter implements DisposableBean {
@@ -452,16 +446,15 @@ class ShutdownOrderTest {
   @Test
   void a_destroy_method_may_acknowledge_its_last_batch() {
     application(BatchWriter.class)
-        .run(
-            context -> {
-              BatchWriter bean = context.getBean(BatchWriter.class);
-              context.getBean(MessageBus.class).publish("orders", Message.of("tea")).join();
-              bean.batch.join();
+        .run(context -> {
+          BatchWriter bean = context.getBean(BatchWriter.class);
+          context.getBean(MessageBus.class).publish("orders", Message.of("tea")).join();
+          bean.batch.join();
 
-              context.close();
+          context.close();
 
-              assertThat(bean.acknowledged).isTrue();
-            });
+          assertThat(bean.acknowledged).isTrue();
+        });
   }
 
   static final class Worker implements DisposableBean {
@@ -491,14 +484,13 @@ class ShutdownOrderTest {
   @Test
   void a_bean_stops_its_own_worker_before_the_node_asks() {
     application(Worker.class)
-        .run(
-            context -> {
-              Worker bean = context.getBean(Worker.class);
-              bean.begun.join();
+        .run(context -> {
+          Worker bean = context.getBean(Worker.class);
+          bean.begun.join();
 
-              context.close();
+          context.close();
 
-              assertThat(bean.heldToTheEnd).succeedsWithin(MINUTE).isEqualTo(true);
-            });
+          assertThat(bean.heldToTheEnd).succeedsWithin(MINUTE).isEqualTo(true);
+        });
   }
 }

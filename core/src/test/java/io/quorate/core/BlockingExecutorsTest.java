@@ -28,11 +28,10 @@ class BlockingExecutorsTest {
     for (int i = 0; i < 1_000; i++) {
       environment
           .blockingExecutor("name-" + i)
-          .execute(
-              () -> {
-                threads.add(Thread.currentThread());
-                done.countDown();
-              });
+          .execute(() -> {
+            threads.add(Thread.currentThread());
+            done.countDown();
+          });
     }
     done.await();
 

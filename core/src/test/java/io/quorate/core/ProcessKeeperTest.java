@@ -17,17 +17,16 @@ class ProcessKeeperTest {
       }
       Thread main = Thread.currentThread();
       Thread closing =
-          new Thread(
-              () -> {
-                try {
-                  main.join();
-                  first.close();
-                  second.close();
-                  System.out.println("closed after main has returned");
-                } catch (InterruptedException e) {
-                  throw new AssertionError(e);
-                }
-              });
+          new Thread(() -> {
+            try {
+              main.join();
+              first.close();
+              second.close();
+              System.out.println("closed after main has returned");
+            } catch (InterruptedException e) {
+              throw new AssertionError(e);
+            }
+          });
       closing.setDaemon(true);
       closing.start();
     }

@@ -46,13 +46,12 @@ class AdapterImportsTest {
       EXPORT
           .matcher(Files.readString(sources.resolve("module-info.java")))
           .results()
-          .forEach(
-              export -> {
-                String users = export.group(2);
-                packages.put(
-                    export.group(1),
-                    module -> users == null || List.of(users.split("[,\\s]+")).contains(module));
-              });
+          .forEach(export -> {
+            String users = export.group(2);
+            packages.put(
+                export.group(1),
+                module -> users == null || List.of(users.split("[,\\s]+")).contains(module));
+          });
     }
   }
 

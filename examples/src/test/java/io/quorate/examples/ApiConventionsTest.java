@@ -202,12 +202,11 @@ class ApiConventionsTest {
     Stream<String> catching =
         LIBRARIES.stream()
             .filter(each -> !each.getName().matches(exempt))
-            .filter(
-                each ->
-                    each.getCodeUnits().stream()
-                        .flatMap(code -> code.getTryCatchBlocks().stream())
-                        .flatMap(block -> block.getCaughtThrowables().stream())
-                        .anyMatch(type -> type.isEquivalentTo(RejectedExecutionException.class)))
+            .filter(each ->
+                each.getCodeUnits().stream()
+                    .flatMap(code -> code.getTryCatchBlocks().stream())
+                    .flatMap(block -> block.getCaughtThrowables().stream())
+                    .anyMatch(type -> type.isEquivalentTo(RejectedExecutionException.class)))
             .map(each -> topLevel(each).replaceAll(".*\\.", ""));
 
     assertThat(catching.toList()).isNotEmpty().isSubsetOf(EXECUTOR_USERS);

@@ -65,14 +65,12 @@ final class Conventions {
   static List<String> opened(Collection<JavaClass> types) {
     return types.stream()
         .flatMap(type -> type.getMethods().stream())
-        .filter(
-            method ->
-                method.getName().matches("open.*|remote")
-                    && method.getModifiers().contains(JavaModifier.PUBLIC))
-        .filter(
-            method ->
-                method.getModifiers().contains(JavaModifier.STATIC)
-                    || method.getOwner().getName().endsWith("Builder"))
+        .filter(method ->
+            method.getName().matches("open.*|remote")
+                && method.getModifiers().contains(JavaModifier.PUBLIC))
+        .filter(method ->
+            method.getModifiers().contains(JavaModifier.STATIC)
+                || method.getOwner().getName().endsWith("Builder"))
         .flatMap(method -> method.getReturnType().getAllInvolvedRawTypes().stream())
         .filter(type -> type.isAssignableTo(AutoCloseable.class))
         .map(JavaClass::getSimpleName)
@@ -149,9 +147,8 @@ final class Conventions {
     Set<List<String>> uses = new HashSet<>();
     for (JavaClass type : classes) {
       type.getDirectDependenciesFromSelf()
-          .forEach(
-              use ->
-                  uses.add(List.of(type.getPackageName(), use.getTargetClass().getPackageName())));
+          .forEach(use ->
+              uses.add(List.of(type.getPackageName(), use.getTargetClass().getPackageName())));
     }
     return uses;
   }

@@ -35,11 +35,10 @@ final class Cycles {
     Map<String, Set<String>> reached = new TreeMap<>();
     uses.keySet().forEach(file -> reached.put(file, reachable(file, uses)));
     return reached.entrySet().stream()
-        .map(
-            from ->
-                from.getValue().stream()
-                    .filter(to -> reached.getOrDefault(to, Set.of()).contains(from.getKey()))
-                    .toList())
+        .map(from ->
+            from.getValue().stream()
+                .filter(to -> reached.getOrDefault(to, Set.of()).contains(from.getKey()))
+                .toList())
         .max(Comparator.comparingInt(List::size))
         .orElse(List.of());
   }

@@ -69,12 +69,10 @@ class FailureConventionTest {
       Guard guard = Guard.named("store").retry(retry).build();
 
       Throwable blocking =
-          catchThrowable(
-              () ->
-                  guard.call(
-                      () -> {
-                        throw failure(made.incrementAndGet() == sent);
-                      }));
+          catchThrowable(() ->
+              guard.call(() -> {
+                throw failure(made.incrementAndGet() == sent);
+              }));
       assertThat(made.getAndSet(0)).isEqualTo(attempts);
       CompletableFuture<Object> future =
           guard.callAsync(

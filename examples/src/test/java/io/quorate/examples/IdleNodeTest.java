@@ -45,11 +45,9 @@ class IdleNodeTest {
         ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
     nodes =
         ids.stream()
-            .map(
-                id ->
-                    simulation.node(
-                        id,
-                        node -> Cluster.open(node, ClusterOptions.of(id.value(), initialMembers))))
+            .map(id ->
+                simulation.node(
+                    id, node -> Cluster.open(node, ClusterOptions.of(id.value(), initialMembers))))
             .toList();
     simulation.run(Duration.ofMillis(1));
     nodes.forEach(node -> await(node.service().ready()));
@@ -71,13 +69,12 @@ class IdleNodeTest {
       var eventual = EventualStore.open(node, "eventual", Codec.STRING, Codec.STRING);
       writes.add(
           node.ready()
-              .thenCompose(
-                  ready ->
-                      CompletableFuture.allOf(
-                          strong.put("k", "v"),
-                          sharded.put("k", "v"),
-                          quorum.put("k", "v"),
-                          eventual.put("k", "v"))));
+              .thenCompose(ready ->
+                  CompletableFuture.allOf(
+                      strong.put("k", "v"),
+                      sharded.put("k", "v"),
+                      quorum.put("k", "v"),
+                      eventual.put("k", "v"))));
     }
     writes.forEach(this::await);
 

@@ -127,10 +127,9 @@ class LayerRulesTest {
   private static List<String> callers(String packages, String method) {
     return LIBRARIES.stream()
         .filter(each -> each.getPackageName().matches("io.quorate." + packages))
-        .filter(
-            each ->
-                each.getAccessesFromSelf().stream()
-                    .anyMatch(call -> call.getTarget().getFullName().matches(method + "\\(.*")))
+        .filter(each ->
+            each.getAccessesFromSelf().stream()
+                .anyMatch(call -> call.getTarget().getFullName().matches(method + "\\(.*")))
         .map(each -> topLevel(each).replaceAll(".*\\.", ""))
         .distinct()
         .toList();
@@ -145,10 +144,9 @@ class LayerRulesTest {
     // The handlers of actions read their arguments.
     assertThat(callers(".*", ".*admin.Report.(has|texts?|number|flag|reports?)"))
         .isNotEmpty()
-        .allMatch(
-            name ->
-                name.matches(
-                    ".*(Operations|ActionHandler|Backup|Recovery)|Admin|BackupTransferTable|OfflineRaftFiles"));
+        .allMatch(name ->
+            name.matches(
+                ".*(Operations|ActionHandler|Backup|Recovery)|Admin|BackupTransferTable|OfflineRaftFiles"));
   }
 
   @Test
@@ -294,10 +292,9 @@ class LayerRulesTest {
   void only_the_transport_uses_netty() {
     Stream<String> users =
         LIBRARIES.stream()
-            .filter(
-                each ->
-                    each.getDirectDependenciesFromSelf().stream()
-                        .anyMatch(use -> use.getTargetClass().getName().startsWith("io.netty.")))
+            .filter(each ->
+                each.getDirectDependenciesFromSelf().stream()
+                    .anyMatch(use -> use.getTargetClass().getName().startsWith("io.netty.")))
             .map(JavaClass::getPackageName);
 
     assertThat(users).containsOnly("io.quorate.core.transport.tcp");

@@ -92,37 +92,34 @@ class AbsentDiskTest {
 
   @Test
   void keys_of_a_quorum_store_that_were_deleted_meanwhile_stay_deleted() {
-    deletedKeysStayDeleted(
-        (environment, directory) ->
-            QuorumStore.open(
-                environment,
-                Placement.everywhere(1, IDS),
-                Codec.STRING,
-                Codec.STRING,
-                QuorumOptions.in(directory)));
+    deletedKeysStayDeleted((environment, directory) ->
+        QuorumStore.open(
+            environment,
+            Placement.everywhere(1, IDS),
+            Codec.STRING,
+            Codec.STRING,
+            QuorumOptions.in(directory)));
   }
 
   @Test
   void keys_of_an_eventual_store_that_were_deleted_meanwhile_stay_deleted() {
-    deletedKeysStayDeleted(
-        (environment, directory) ->
-            EventualStore.open(
-                environment, IDS, Codec.STRING, Codec.STRING, EventualOptions.in(directory)));
+    deletedKeysStayDeleted((environment, directory) ->
+        EventualStore.open(
+            environment, IDS, Codec.STRING, Codec.STRING, EventualOptions.in(directory)));
   }
 
   @Test
   void a_deleted_counter_begins_from_zero_and_later_counts_are_kept() {
     Map<NodeId, SimNode<CompletableFuture<MergingStore<String, GCounter>>>> nodes =
-        nodes(
-            (environment, directory) ->
-                MergingStore.open(
-                    environment,
-                    IDS,
-                    Codec.STRING,
-                    GCounter.CODEC,
-                    GCounter.ZERO,
-                    GCounter::merge,
-                    EventualOptions.in(directory)));
+        nodes((environment, directory) ->
+            MergingStore.open(
+                environment,
+                IDS,
+                Codec.STRING,
+                GCounter.CODEC,
+                GCounter.ZERO,
+                GCounter::merge,
+                EventualOptions.in(directory)));
     SimNode<CompletableFuture<MergingStore<String, GCounter>>> last = nodes.get(IDS.get(2));
     MergingStore.Change<GCounter> one = (count, actor) -> count.add(actor, 1);
     await(await(last.service()).update("visits", one));
@@ -147,14 +144,9 @@ class AbsentDiskTest {
     PlacementRegister register = PlacementRegister.inProcess();
     register.form(Placement.everywhere(1, IDS)).join();
     Map<NodeId, SimNode<CompletableFuture<QuorumStore<String, String>>>> nodes =
-        nodes(
-            (environment, directory) ->
-                QuorumStore.open(
-                    environment,
-                    register,
-                    Codec.STRING,
-                    Codec.STRING,
-                    QuorumOptions.in(directory)));
+        nodes((environment, directory) ->
+            QuorumStore.open(
+                environment, register, Codec.STRING, Codec.STRING, QuorumOptions.in(directory)));
     QuorumStore<String, String> first = await(nodes.get(IDS.get(0)).service());
     await(first.ready());
     await(first.putAll(Map.of("gone", "v", "stays", "v")));

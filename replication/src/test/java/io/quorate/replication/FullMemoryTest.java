@@ -115,9 +115,8 @@ class FullMemoryTest {
   @Test
   void an_eventual_store_refuses_new_keys_and_takes_all_other_operations() {
     check(
-        open(
-            environment ->
-                EventualStore.open(
-                    environment, IDS, Codec.STRING, Codec.STRING, EventualOptions.in("users"))));
+        open(environment ->
+            EventualStore.open(
+                environment, IDS, Codec.STRING, Codec.STRING, EventualOptions.in("users"))));
   }
 }

@@ -56,21 +56,19 @@ class PausedNodeTest {
 
   @Test
   void a_value_of_a_quorum_store_keeps_its_time_to_live() {
-    valuesKeepTheirTimeToLive(
-        environment ->
-            QuorumStore.open(
-                environment,
-                Placement.everywhere(1, IDS),
-                Codec.STRING,
-                Codec.STRING,
-                QuorumOptions.in("store")));
+    valuesKeepTheirTimeToLive(environment ->
+        QuorumStore.open(
+            environment,
+            Placement.everywhere(1, IDS),
+            Codec.STRING,
+            Codec.STRING,
+            QuorumOptions.in("store")));
   }
 
   @Test
   void a_value_of_an_eventual_store_keeps_its_time_to_live() {
-    valuesKeepTheirTimeToLive(
-        environment ->
-            EventualStore.open(
-                environment, IDS, Codec.STRING, Codec.STRING, EventualOptions.in("store")));
+    valuesKeepTheirTimeToLive(environment ->
+        EventualStore.open(
+            environment, IDS, Codec.STRING, Codec.STRING, EventualOptions.in("store")));
   }
 }

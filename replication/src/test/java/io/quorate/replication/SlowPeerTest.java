@@ -63,17 +63,12 @@ class SlowPeerTest {
     Placement placement = Placement.everywhere(1, IDS);
     var nodes =
         IDS.stream()
-            .map(
-                id ->
-                    sim.node(
-                        id,
-                        node ->
-                            QuorumStore.open(
-                                node,
-                                placement,
-                                Codec.STRING,
-                                Codec.STRING,
-                                QuorumOptions.in("d"))))
+            .map(id ->
+                sim.node(
+                    id,
+                    node ->
+                        QuorumStore.open(
+                            node, placement, Codec.STRING, Codec.STRING, QuorumOptions.in("d"))))
             .toList();
     QuorumStore<String, String> store = await(nodes.get(0).service());
     sim.run(Duration.ofSeconds(2));

@@ -70,15 +70,14 @@ abstract class CallResult<R> extends CallStage<R> {
     try {
       fallback
           .recoverAsync(failure)
-          .whenComplete(
-              (answer, thrown) -> {
-                if (thrown == null) {
-                  BadResultException.discardUnless(failure, answer);
-                  answer(answer);
-                } else {
-                  endWithout(Failures.unwrapped(thrown), failure);
-                }
-              });
+          .whenComplete((answer, thrown) -> {
+            if (thrown == null) {
+              BadResultException.discardUnless(failure, answer);
+              answer(answer);
+            } else {
+              endWithout(Failures.unwrapped(thrown), failure);
+            }
+          });
     } catch (RuntimeException | Error e) {
       endWithout(e, failure);
     }
@@ -119,11 +118,10 @@ abstract class CallResult<R> extends CallStage<R> {
   public CompletableFuture<R> completeOnTimeout(R value, long timeout, TimeUnit unit) {
     lateAnswer = new Object[] {value};
     Runnable cancel = p.timer.schedule(Math.max(0, unit.toNanos(timeout)), () -> complete(value));
-    observe(
-        (result, failure) -> {
-          cancel.run();
-          return null;
-        });
+    observe((result, failure) -> {
+      cancel.run();
+      return null;
+    });
     return this;
   }
 

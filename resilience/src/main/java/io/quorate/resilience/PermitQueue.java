@@ -136,12 +136,11 @@ final class PermitQueue {
       expire(waiter);
     }
     Runnable cancel = cancelTimeout;
-    waiter.handle(
-        (token, cancelled) -> {
-          cancel.run();
-          leave(waiter);
-          return null;
-        });
+    waiter.handle((token, cancelled) -> {
+      cancel.run();
+      leave(waiter);
+      return null;
+    });
   }
 
   private void expire(Waiter waiter) {

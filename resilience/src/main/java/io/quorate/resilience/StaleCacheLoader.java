@@ -105,13 +105,12 @@ final class StaleCacheLoader<K, V> {
           timer.schedule(options.loadTimeout().toNanos(), () -> end(load, null, timedOut()));
       timer
           .executor()
-          .execute(
-              () -> {
-                cancelTimer.run();
-                if (!load.isOver()) {
-                  begin(load, null);
-                }
-              });
+          .execute(() -> {
+            cancelTimer.run();
+            if (!load.isOver()) {
+              begin(load, null);
+            }
+          });
     } catch (RuntimeException e) {
       // The executor accepts no more tasks.
       end(load, null, e);
@@ -238,19 +237,17 @@ final class StaleCacheLoader<K, V> {
       loaded = CompletableFuture.failedFuture(e);
     }
     if (loaded.isDone()) {
-      loaded.handle(
-          (value, failure) ->
-              caller != null && isInterruption(failure) && !load.isOver()
-                  ? handOver(load, caller, failure)
-                  : end(load, value, failure));
+      loaded.handle((value, failure) ->
+          caller != null && isInterruption(failure) && !load.isOver()
+              ? handOver(load, caller, failure)
+              : end(load, value, failure));
       return;
     }
     Runnable cancelTimer = startTimer(load, loaded);
-    loaded.handle(
-        (value, failure) -> {
-          cancelTimer.run();
-          return end(load, value, failure);
-        });
+    loaded.handle((value, failure) -> {
+      cancelTimer.run();
+      return end(load, value, failure);
+    });
   }
 
   /** Returns whether an interrupt of this thread is the likely cause of {@code failure}. */

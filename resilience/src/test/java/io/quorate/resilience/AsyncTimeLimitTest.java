@@ -24,11 +24,10 @@ class AsyncTimeLimitTest {
         Guard.named("a").timeout(Duration.ofNanos(100)).time(nowNanos::get, timer).build();
 
     CompletableFuture<String> call =
-        guard.callAsync(
-            attempt -> {
-              nowNanos.addAndGet(70);
-              return new CompletableFuture<>();
-            });
+        guard.callAsync(attempt -> {
+          nowNanos.addAndGet(70);
+          return new CompletableFuture<>();
+        });
 
     assertThat(call).isNotDone();
     assertThat(delays).containsExactly(30L);

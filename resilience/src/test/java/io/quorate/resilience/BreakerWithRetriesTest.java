@@ -76,9 +76,8 @@ class BreakerWithRetriesTest {
   void a_call_whose_retry_succeeds_is_one_success() {
     guard()
         .build()
-        .callAsync(
-            attempt ->
-                attempt.number() == 1 ? failed(attempt) : CompletableFuture.completedFuture("x"));
+        .callAsync(attempt ->
+            attempt.number() == 1 ? failed(attempt) : CompletableFuture.completedFuture("x"));
     time.advance(SECOND);
 
     assertCounted(1, 0);

@@ -45,12 +45,10 @@ class FakeClockTest {
             .retry(Retry.idempotent(3).withBackoff(Backoff.fixed(Duration.ofMinutes(1))))
             .build();
 
-    assertThatThrownBy(
-            () ->
-                guard.run(
-                    () -> {
-                      throw new IOException("down");
-                    }))
+    assertThatThrownBy(() ->
+            guard.run(() -> {
+              throw new IOException("down");
+            }))
         .isInstanceOf(IOException.class);
 
     assertThat(clock.getAsLong()).isEqualTo(Duration.ofMinutes(2).toNanos());

@@ -50,12 +50,10 @@ class FiguresTest {
         .containsEntry("breaker.state outer", 0.0);
     work.complete("answer");
     for (int i = 0; i < 10; i++) {
-      assertThatThrownBy(
-              () ->
-                  outer.run(
-                      () -> {
-                        throw new IOException("down");
-                      }))
+      assertThatThrownBy(() ->
+              outer.run(() -> {
+                throw new IOException("down");
+              }))
           .isInstanceOfAny(IOException.class, RejectedException.class);
     }
 

@@ -32,13 +32,11 @@ class InterruptionTest {
   void an_interrupt_from_outside_survives_a_timeout() {
     Guard guard = guard().timeout(Duration.ofMillis(10)).build();
     try {
-      assertThatThrownBy(
-              () ->
-                  guard.run(
-                      () -> {
-                        Thread.currentThread().interrupt();
-                        time.advance(10 * MILLI);
-                      }))
+      assertThatThrownBy(() ->
+              guard.run(() -> {
+                Thread.currentThread().interrupt();
+                time.advance(10 * MILLI);
+              }))
           .isInstanceOf(TimedOutException.class);
 
       assertThat(Thread.currentThread().isInterrupted()).isTrue();
@@ -52,13 +50,11 @@ class InterruptionTest {
     Guard guard = guard().timeout(Duration.ofMillis(10)).leaveRunning().build();
     AtomicBoolean interrupted = new AtomicBoolean();
 
-    assertThatThrownBy(
-            () ->
-                guard.run(
-                    () -> {
-                      time.advance(10 * MILLI);
-                      interrupted.set(Thread.currentThread().isInterrupted());
-                    }))
+    assertThatThrownBy(() ->
+            guard.run(() -> {
+              time.advance(10 * MILLI);
+              interrupted.set(Thread.currentThread().isInterrupted());
+            }))
         .isInstanceOf(TimedOutException.class);
     CompletableFuture<String> work = new CompletableFuture<>();
     CompletableFuture<String> call = guard.callAsync(attempt -> work);
@@ -77,10 +73,9 @@ class InterruptionTest {
     Guard.AttemptWork<String, RuntimeException> statement =
         attempt -> {
           attempt.onCancel(() -> done.add("cancel"));
-          attempt.onCancel(
-              () -> {
-                throw new IllegalStateException("contained");
-              });
+          attempt.onCancel(() -> {
+            throw new IllegalStateException("contained");
+          });
           attempt.onCancel(() -> done.add("close"));
           time.advance(inTime ? 9 * MILLI : 10 * MILLI);
           done.add("returned");
@@ -154,14 +149,12 @@ class InterruptionTest {
         };
     Guard guard = guard().timeout(Duration.ofMillis(20)).runOn(starting).build();
     try {
-      assertThatThrownBy(
-              () ->
-                  guard.call(
-                      attempt -> {
-                        attempt.onCancel(() -> closed.complete(null));
-                        begun.complete(null);
-                        return socket.join();
-                      }))
+      assertThatThrownBy(() ->
+              guard.call(attempt -> {
+                attempt.onCancel(() -> closed.complete(null));
+                begun.complete(null);
+                return socket.join();
+              }))
           .isInstanceOf(TimedOutException.class);
       assertThat(closed).succeedsWithin(Duration.ofMinutes(1));
     } finally {
@@ -179,23 +172,21 @@ class InterruptionTest {
     CompletableFuture<Object> callerEnd = new CompletableFuture<>();
     Guard guard = Guard.named("g").runOn(pool).build();
     Thread caller =
-        new Thread(
-            () -> {
+        new Thread(() -> {
+          try {
+            guard.run(() -> {
+              begun.countDown();
               try {
-                guard.run(
-                    () -> {
-                      begun.countDown();
-                      try {
-                        new CountDownLatch(1).await();
-                      } catch (InterruptedException e) {
-                        workEnd.complete("interrupted");
-                        throw e;
-                      }
-                    });
-              } catch (Exception e) {
-                callerEnd.complete(e + ", flag " + Thread.currentThread().isInterrupted());
+                new CountDownLatch(1).await();
+              } catch (InterruptedException e) {
+                workEnd.complete("interrupted");
+                throw e;
               }
             });
+          } catch (Exception e) {
+            callerEnd.complete(e + ", flag " + Thread.currentThread().isInterrupted());
+          }
+        });
     caller.start();
     begun.await();
 
@@ -218,10 +209,9 @@ class InterruptionTest {
         guard()
             .breaker(breaker)
             .retry(Retry.idempotent(3))
-            .runOn(
-                task -> {
-                  throw new java.util.concurrent.RejectedExecutionException("full");
-                })
+            .runOn(task -> {
+              throw new java.util.concurrent.RejectedExecutionException("full");
+            })
             .build();
 
     assertThatThrownBy(() -> guard.run(() -> {}))
@@ -237,18 +227,15 @@ class InterruptionTest {
     // Long enough to register the action on a busy machine.
     Guard guard = Guard.named("g").timeout(Duration.ofMillis(500)).build();
 
-    assertThatThrownBy(
-            () ->
-                guard.call(
-                    attempt -> {
-                      attempt.onCancel(
-                          () -> {
-                            never.await();
-                            ended.complete("after the call");
-                          });
-                      new CountDownLatch(1).await();
-                      return "never";
-                    }))
+    assertThatThrownBy(() ->
+            guard.call(attempt -> {
+              attempt.onCancel(() -> {
+                never.await();
+                ended.complete("after the call");
+              });
+              new CountDownLatch(1).await();
+              return "never";
+            }))
         .isInstanceOf(TimedOutException.class);
 
     assertThat(Thread.currentThread().isInterrupted()).isFalse();
@@ -262,20 +249,18 @@ class InterruptionTest {
   void an_action_registered_after_the_timeout_does_not_take_the_interrupt_from_the_work() {
     Guard guard = Guard.named("g").timeout(Duration.ofMillis(5)).build();
 
-    assertThatThrownBy(
-            () ->
-                guard.call(
-                    attempt -> {
-                      CompletableFuture<Void> isOver = new CompletableFuture<>();
-                      attempt.onCancel(() -> isOver.complete(null));
-                      isOver.join();
-                      for (int i = 0; i < 100_000; i++) {
-                        Thread.onSpinWait(); // Until further actions run on this thread.
-                      }
-                      attempt.onCancel(Thread::interrupted);
-                      new CountDownLatch(1).await();
-                      return "never";
-                    }))
+    assertThatThrownBy(() ->
+            guard.call(attempt -> {
+              CompletableFuture<Void> isOver = new CompletableFuture<>();
+              attempt.onCancel(() -> isOver.complete(null));
+              isOver.join();
+              for (int i = 0; i < 100_000; i++) {
+                Thread.onSpinWait(); // Until further actions run on this thread.
+              }
+              attempt.onCancel(Thread::interrupted);
+              new CountDownLatch(1).await();
+              return "never";
+            }))
         .isInstanceOf(TimedOutException.class);
     assertThat(Thread.currentThread().isInterrupted()).isFalse();
   }
@@ -284,15 +269,13 @@ class InterruptionTest {
   void an_executor_that_runs_the_work_on_the_callers_thread_keeps_the_timeout() {
     Guard guard = guard().timeout(Duration.ofMillis(10)).runOn(Runnable::run).build();
 
-    assertThatThrownBy(
-            () ->
-                guard.run(
-                    () -> {
-                      time.advance(20 * MILLI);
-                      if (Thread.interrupted()) {
-                        throw new InterruptedException();
-                      }
-                    }))
+    assertThatThrownBy(() ->
+            guard.run(() -> {
+              time.advance(20 * MILLI);
+              if (Thread.interrupted()) {
+                throw new InterruptedException();
+              }
+            }))
         .isInstanceOf(TimedOutException.class);
 
     assertThat(guard.stats().timeouts()).isEqualTo(1);

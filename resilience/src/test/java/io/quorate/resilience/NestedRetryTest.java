@@ -113,12 +113,11 @@ class NestedRetryTest {
       case CALL_IN_CALL_ON_EXECUTOR ->
           onExecutor.<Object, Exception>call(() -> inner.call(blocking));
       case JOIN_IN_CALL ->
-          outer.<Object, Exception>call(
-              () -> {
-                CompletableFuture<Object> call = inner.callAsync(work);
-                time.await(call);
-                return call.join();
-              });
+          outer.<Object, Exception>call(() -> {
+            CompletableFuture<Object> call = inner.callAsync(work);
+            time.await(call);
+            return call.join();
+          });
       case ASYNC_IN_ASYNC -> outer.callAsync(attempt -> inner.callAsync(work));
       case ASYNC_IN_ASYNC_WRAPPED ->
           outer.callAsync(attempt -> inner.callAsync(work).thenApply(same -> same));
@@ -178,18 +177,16 @@ class NestedRetryTest {
     AtomicInteger attempts = new AtomicInteger();
 
     if (async) {
-      outer.callAsync(
-          attempt -> {
-            attempts.incrementAndGet();
-            return stage(503);
-          });
+      outer.callAsync(attempt -> {
+        attempts.incrementAndGet();
+        return stage(503);
+      });
       time.runAll();
     } else {
-      outer.<Object, RuntimeException>call(
-          () -> {
-            attempts.incrementAndGet();
-            return 503;
-          });
+      outer.<Object, RuntimeException>call(() -> {
+        attempts.incrementAndGet();
+        return 503;
+      });
     }
 
     assertThat(attempts).hasValue(3);
@@ -201,20 +198,19 @@ class NestedRetryTest {
     CompletableFuture<Object> call =
         guard("outer")
             .build()
-            .callAsync(
-                attempt -> {
-                  CompletableFuture<Object> task = new CompletableFuture<>();
-                  time.schedule(
-                      1,
-                      () -> {
-                        try {
-                          task.complete(inner.call(() -> send(End.NEW_EXCEPTION)));
-                        } catch (Exception e) {
-                          task.completeExceptionally(new CompletionException(e));
-                        }
-                      });
-                  return task;
-                });
+            .callAsync(attempt -> {
+              CompletableFuture<Object> task = new CompletableFuture<>();
+              time.schedule(
+                  1,
+                  () -> {
+                    try {
+                      task.complete(inner.call(() -> send(End.NEW_EXCEPTION)));
+                    } catch (Exception e) {
+                      task.completeExceptionally(new CompletionException(e));
+                    }
+                  });
+              return task;
+            });
     time.runAll();
 
     assertThat(call).isCompletedExceptionally();

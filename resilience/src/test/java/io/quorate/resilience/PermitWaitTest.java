@@ -29,12 +29,11 @@ class PermitWaitTest {
 
   private CompletableFuture<String> begin(Guard guard, int number) {
     CompletableFuture<String> call =
-        guard.callAsync(
-            attempt -> {
-              begun.add(number);
-              works.add(new CompletableFuture<>());
-              return works.get(works.size() - 1);
-            });
+        guard.callAsync(attempt -> {
+          begun.add(number);
+          works.add(new CompletableFuture<>());
+          return works.get(works.size() - 1);
+        });
     time.advance(0);
     return call;
   }
@@ -260,14 +259,13 @@ class PermitWaitTest {
         .isInstanceOf(RejectedException.LimitExceeded.class);
     AtomicReference<Object> end = new AtomicReference<>();
     Thread waiter =
-        new Thread(
-            () -> {
-              try {
-                end.set(bulkhead.acquire(Duration.ofHours(1)));
-              } catch (InterruptedException e) {
-                end.set(e);
-              }
-            });
+        new Thread(() -> {
+          try {
+            end.set(bulkhead.acquire(Duration.ofHours(1)));
+          } catch (InterruptedException e) {
+            end.set(e);
+          }
+        });
     waiter.start();
     long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
     while (!bulkhead.queue().isOccupied()) {
@@ -291,12 +289,11 @@ class PermitWaitTest {
     for (int i = 0; i < 4_000; i++) {
       long latencyNanos = (long) (20 * MILLI * random.nextExponential());
       calls.add(
-          guard.callAsync(
-              attempt -> {
-                CompletableFuture<String> answer = new CompletableFuture<>();
-                time.schedule(latencyNanos, () -> answer.complete("row"));
-                return answer;
-              }));
+          guard.callAsync(attempt -> {
+            CompletableFuture<String> answer = new CompletableFuture<>();
+            time.schedule(latencyNanos, () -> answer.complete("row"));
+            return answer;
+          }));
       time.advance(MILLI);
     }
 

@@ -161,11 +161,10 @@ class PermitsFollowWorkTest {
       List<Class<?>> ends = new ArrayList<>();
       for (int i = 0; i < 10; i++) {
         try {
-          blocking.run(
-              () -> {
-                begun.incrementAndGet();
-                awaitUninterruptibly(over);
-              });
+          blocking.run(() -> {
+            begun.incrementAndGet();
+            awaitUninterruptibly(over);
+          });
         } catch (TimedOutException | RejectedException e) {
           ends.add(e.getClass());
         }

@@ -147,14 +147,13 @@ class SimulatedDayTest {
     for (Count count : counts) {
       if (nowNanos >= count.fromNanos && nowNanos < count.untilNanos) {
         count.sent++;
-        call.whenComplete(
-            (item, failure) -> {
-              if (failure == null) {
-                count.answered++;
-              } else {
-                count.failures.merge(failure.getClass().getSimpleName(), 1, Integer::sum);
-              }
-            });
+        call.whenComplete((item, failure) -> {
+          if (failure == null) {
+            count.answered++;
+          } else {
+            count.failures.merge(failure.getClass().getSimpleName(), 1, Integer::sum);
+          }
+        });
       }
     }
   }
@@ -229,18 +228,16 @@ class SimulatedDayTest {
 
     assertThat(all)
         .hasSize(16)
-        .allSatisfy(
-            server ->
-                assertThat((double) server.secondsOut / server.healthySeconds)
-                    .as("share of its time that a healthy replica was out: %s", server)
-                    .isLessThan(0.01));
+        .allSatisfy(server ->
+            assertThat((double) server.secondsOut / server.healthySeconds)
+                .as("share of its time that a healthy replica was out: %s", server)
+                .isLessThan(0.01));
     assertThat(counts)
         .filteredOn(count -> count.sent > 0)
         .hasSizeGreaterThan(5)
-        .allSatisfy(
-            count ->
-                assertThat((double) count.answered / count.sent)
-                    .as("of %s good requests after %s: %s", count.sent, count.name, count.failures)
-                    .isGreaterThan(0.99));
+        .allSatisfy(count ->
+            assertThat((double) count.answered / count.sent)
+                .as("of %s good requests after %s: %s", count.sent, count.name, count.failures)
+                .isGreaterThan(0.99));
   }
 }

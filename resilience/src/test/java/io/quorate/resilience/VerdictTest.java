@@ -42,11 +42,10 @@ class VerdictTest {
     return Guard.named("ranker")
         .time(clock, clock)
         .retry(Retry.idempotent(3).withBackoff((attempt, unit) -> 0))
-        .classify(
-            (result, error) ->
-                result instanceof Response response && response.status >= 500
-                    ? Outcome.FAILURE
-                    : Outcome.Classifier.standard().of(result, error));
+        .classify((result, error) ->
+            result instanceof Response response && response.status >= 500
+                ? Outcome.FAILURE
+                : Outcome.Classifier.standard().of(result, error));
   }
 
   @Test
@@ -81,28 +80,24 @@ class VerdictTest {
   @Test
   void a_closed_response_is_never_returned() {
     Guard guard = guard().build();
-    assertThatThrownBy(
-            () ->
-                guard.call(
-                    attempt -> {
-                      if (attempt.number() > 1) {
-                        throw new ConnectException();
-                      }
-                      return new Response(503);
-                    }))
+    assertThatThrownBy(() ->
+            guard.call(attempt -> {
+              if (attempt.number() > 1) {
+                throw new ConnectException();
+              }
+              return new Response(503);
+            }))
         .isInstanceOf(BadResultException.class);
   }
 
   @Test
   void a_response_that_comes_too_late_is_closed() {
     Guard guard = guard().deadline(Duration.ofSeconds(1)).build();
-    assertThatThrownBy(
-            () ->
-                guard.call(
-                    () -> {
-                      clock.advance(Duration.ofSeconds(2));
-                      return new Response(200);
-                    }))
+    assertThatThrownBy(() ->
+            guard.call(() -> {
+              clock.advance(Duration.ofSeconds(2));
+              return new Response(200);
+            }))
         .isInstanceOf(TimedOutException.class);
     assertThat(responses).singleElement().matches(response -> response.closes == 1);
   }
@@ -148,24 +143,20 @@ class VerdictTest {
       Guard inner =
           Guard.named("inner").time(clock, clock).timeout(Duration.ofSeconds(innerSeconds)).build();
       AtomicBoolean stillInterrupted = new AtomicBoolean();
-      assertThatThrownBy(
-              () ->
-                  outer.run(
-                      () -> {
-                        assertThatThrownBy(
-                                () ->
-                                    inner.run(
-                                        () -> {
-                                          for (int i = 0; i < 4; i++) {
-                                            clock.advance(Duration.ofSeconds(1));
-                                            if (innerSeconds == 3) {
-                                              Thread.interrupted();
-                                            }
-                                          }
-                                        }))
-                            .isInstanceOf(TimedOutException.class);
-                        stillInterrupted.set(Thread.currentThread().isInterrupted());
-                      }))
+      assertThatThrownBy(() ->
+              outer.run(() -> {
+                assertThatThrownBy(() ->
+                        inner.run(() -> {
+                          for (int i = 0; i < 4; i++) {
+                            clock.advance(Duration.ofSeconds(1));
+                            if (innerSeconds == 3) {
+                              Thread.interrupted();
+                            }
+                          }
+                        }))
+                    .isInstanceOf(TimedOutException.class);
+                stillInterrupted.set(Thread.currentThread().isInterrupted());
+              }))
           .isInstanceOf(TimedOutException.class);
 
       assertThat(Thread.interrupted()).isFalse();
@@ -179,11 +170,10 @@ class VerdictTest {
         guard()
             .retry(
                 Retry.idempotent(3)
-                    .withBackoff(
-                        (attempt, unit) -> {
-                          Thread.currentThread().interrupt();
-                          return 1_000_000;
-                        }))
+                    .withBackoff((attempt, unit) -> {
+                      Thread.currentThread().interrupt();
+                      return 1_000_000;
+                    }))
             .build();
     Guard.Work<String, IOException> failing =
         () -> {
@@ -205,16 +195,14 @@ class VerdictTest {
         () -> {
           throw new IOException("attempt " + attempts.incrementAndGet());
         };
-    assertThatThrownBy(
-            () ->
-                outer.run(
-                    () -> {
-                      try {
-                        inner.run(failing);
-                      } catch (IOException e) {
-                        throw new IllegalStateException("no ranking", e);
-                      }
-                    }))
+    assertThatThrownBy(() ->
+            outer.run(() -> {
+              try {
+                inner.run(failing);
+              } catch (IOException e) {
+                throw new IllegalStateException("no ranking", e);
+              }
+            }))
         .hasMessage("no ranking");
     assertThat(attempts).hasValue(3);
   }

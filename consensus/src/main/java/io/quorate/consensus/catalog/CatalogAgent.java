@@ -120,11 +120,10 @@ public final class CatalogAgent implements CatalogAccess {
     return insist(() -> imports.fromRecords().thenCompose(done -> store.enrol(self)))
         // A node that is ready must know the stores that it has to maintain.
         .thenCompose(enrolled -> insist(() -> store.read().thenAccept(first -> latest = first)))
-        .thenRun(
-            () -> {
-              watch = store.watch(() -> scope.execute(this::refresh));
-              scope.execute(this::refresh);
-            });
+        .thenRun(() -> {
+          watch = store.watch(() -> scope.execute(this::refresh));
+          scope.execute(this::refresh);
+        });
   }
 
   /**
@@ -158,14 +157,13 @@ public final class CatalogAgent implements CatalogAccess {
         .call(() -> begun)
         .thenCompose(member -> scope.repeat(() -> store.update(id, update), INSISTING))
         .thenApply(Optional::orElseThrow)
-        .thenApply(
-            entry -> {
-              Optional<String> refusal = CatalogTransitions.refusal(id, spec, entry);
-              if (refusal.isEmpty()) {
-                accepted.accept(entry.generation());
-              }
-              return refusal;
-            });
+        .thenApply(entry -> {
+          Optional<String> refusal = CatalogTransitions.refusal(id, spec, entry);
+          if (refusal.isEmpty()) {
+            accepted.accept(entry.generation());
+          }
+          return refusal;
+        });
   }
 
   @Override
@@ -180,16 +178,14 @@ public final class CatalogAgent implements CatalogAccess {
   CompletableFuture<?> appointSuccessors(ComponentId id, NodeListState list) {
     return store
         .entry(id)
-        .thenCompose(
-            found ->
-                found.isEmpty() || found.get().holders().containsAll(list.wanted().nodes())
-                    ? CompletableFuture.allOf()
-                    : observer
-                        .survey(list.all(), ComponentKinds.CLUSTER.kind())
-                        .thenCompose(
-                            survey ->
-                                store.change(id, new HolderSuccession(id, list, survey)::apply))
-                        .thenRun(() -> {}));
+        .thenCompose(found ->
+            found.isEmpty() || found.get().holders().containsAll(list.wanted().nodes())
+                ? CompletableFuture.allOf()
+                : observer
+                    .survey(list.all(), ComponentKinds.CLUSTER.kind())
+                    .thenCompose(
+                        survey -> store.change(id, new HolderSuccession(id, list, survey)::apply))
+                    .thenRun(() -> {}));
   }
 
   @Override
@@ -204,9 +200,8 @@ public final class CatalogAgent implements CatalogAccess {
                 exists.test(entry) && admits.test(entry.holders())
                     ? CatalogTransitions.held(entry, List.of(self))
                     : entry)
-        .thenApply(
-            stored ->
-                stored.filter(exists).filter(its -> its.holders().contains(self)).isPresent());
+        .thenApply(stored ->
+            stored.filter(exists).filter(its -> its.holders().contains(self)).isPresent());
   }
 
   /** Records that {@code id} has been ready. */
@@ -263,16 +258,15 @@ public final class CatalogAgent implements CatalogAccess {
       return closing
           .apply(id)
           .thenCompose(closed -> files.delete(id, entries))
-          .thenCompose(
-              deleted -> {
-                log.info("files of a dropped component deleted component={}", id);
-                return store.change(
-                    id,
-                    now ->
-                        now.phase().isDropped()
-                            ? CatalogTransitions.released(now, List.of(self))
-                            : now);
-              });
+          .thenCompose(deleted -> {
+            log.info("files of a dropped component deleted component={}", id);
+            return store.change(
+                id,
+                now ->
+                    now.phase().isDropped()
+                        ? CatalogTransitions.released(now, List.of(self))
+                        : now);
+          });
     } else if (entry.phase() == Phase.DROPPING) {
       return store.finishDrop(id, ComponentFiles.exclusive(id, entries), members());
     } else if (ComponentKinds.WEAK.contains(id.kind())

@@ -23,18 +23,17 @@ record CatalogImport(
     return store
         .begun()
         .thenCombine(store.entries(), CatalogImport::unknown)
-        .thenCompose(
-            ids ->
-                FutureCombinators.each(
-                    ids,
-                    id ->
-                        store.update(
-                            id,
-                            (stored, begun) ->
-                                begun
-                                    ? Optional.of(
-                                        CatalogTransitions.imported(stored, id, members.get()))
-                                    : stored)));
+        .thenCompose(ids ->
+            FutureCombinators.each(
+                ids,
+                id ->
+                    store.update(
+                        id,
+                        (stored, begun) ->
+                            begun
+                                ? Optional.of(
+                                    CatalogTransitions.imported(stored, id, members.get()))
+                                : stored)));
   }
 
   private static List<ComponentId> unknown(
@@ -48,18 +47,17 @@ record CatalogImport(
   CompletableFuture<?> findDirectories(ComponentId id) {
     return files
         .directoriesOf(id)
-        .thenCompose(
-            found ->
-                store.change(
-                    id,
-                    entry ->
-                        entry.phase().isDropped() || !entry.spec().directories().isEmpty()
-                            ? entry
-                            : new Catalog.Entry(
-                                entry.generation(),
-                                entry.spec().withDirectories(found.toArray(String[]::new)),
-                                entry.phase(),
-                                entry.holders())));
+        .thenCompose(found ->
+            store.change(
+                id,
+                entry ->
+                    entry.phase().isDropped() || !entry.spec().directories().isEmpty()
+                        ? entry
+                        : new Catalog.Entry(
+                            entry.generation(),
+                            entry.spec().withDirectories(found.toArray(String[]::new)),
+                            entry.phase(),
+                            entry.holders())));
   }
 
   /** Imports the quorum stores on this node's disk that cannot belong to any entry. */
@@ -69,19 +67,16 @@ record CatalogImport(
         .thenCombine(
             store.entries(),
             (found, entries) -> found.stream().filter(id -> isOrphan(id, entries)).toList())
-        .thenCompose(
-            ids ->
-                FutureCombinators.each(
-                    ids,
-                    id ->
-                        store.update(
-                            id,
-                            (stored, begun) ->
-                                stored.or(
-                                    () ->
-                                        Optional.of(
-                                            CatalogTransitions.imported(
-                                                stored, id, members.get()))))));
+        .thenCompose(ids ->
+            FutureCombinators.each(
+                ids,
+                id ->
+                    store.update(
+                        id,
+                        (stored, begun) ->
+                            stored.or(() ->
+                                Optional.of(
+                                    CatalogTransitions.imported(stored, id, members.get()))))));
   }
 
   private static boolean isOrphan(ComponentId id, SortedMap<ComponentId, Catalog.Entry> entries) {

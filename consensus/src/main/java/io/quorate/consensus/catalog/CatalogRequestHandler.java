@@ -47,26 +47,21 @@ public final class CatalogRequestHandler {
   public CompletableFuture<Catalog> list() {
     return store
         .read()
-        .thenCompose(
-            stored ->
-                store
-                    .jobs()
-                    .thenCombine(views.list(), (jobs, found) -> complete(stored, jobs, found)));
+        .thenCompose(stored ->
+            store.jobs().thenCombine(views.list(), (jobs, found) -> complete(stored, jobs, found)));
   }
 
   private Catalog complete(
       Catalog stored, SortedMap<ComponentId, JobRecord> jobs, List<ComponentId> found) {
     SortedMap<ComponentId, Entry> entries = new TreeMap<>(stored.entries());
-    jobs.forEach(
-        (id, job) ->
-            entries.merge(
-                id,
-                unheld(job),
-                (entry, any) ->
-                    entry.phase().isDropped() ? entry : CatalogTransitions.in(job.phase(), entry)));
-    found.forEach(
-        id ->
-            entries.put(id, new Entry(1, Spec.of(Spec.Data.NONE), Phase.ACTIVE, agent.members())));
+    jobs.forEach((id, job) ->
+        entries.merge(
+            id,
+            unheld(job),
+            (entry, any) ->
+                entry.phase().isDropped() ? entry : CatalogTransitions.in(job.phase(), entry)));
+    found.forEach(id ->
+        entries.put(id, new Entry(1, Spec.of(Spec.Data.NONE), Phase.ACTIVE, agent.members())));
     return new Catalog(stored.revision(), stored.members(), entries);
   }
 
@@ -84,51 +79,44 @@ public final class CatalogRequestHandler {
   public CompletableFuture<Void> drop(ComponentId id, boolean evenIfOpen, Duration timeout) {
     long deadlineNanos = scope.nowNanos() + DurationClamp.countable(timeout).toNanos();
     return list()
-        .thenCompose(
-            catalog -> {
-              Entry entry = catalog.entries().get(id);
-              if (entry == null) {
-                throw new RefusedException(
-                    "the catalog has no "
-                        + id
-                        + ", only "
-                        + PhraseFormatter.names(catalog.entries().keySet()));
-              } else if (id.kind().equals(StoreViewCatalog.KIND)) {
-                return finish(
-                    id,
-                    () -> clear(id),
-                    StepRetryRule.pausing(1_000_000L, 1_000_000L),
-                    deadlineNanos);
-              }
-              return (entry.phase().isDropped()
-                      ? CompletableFuture.allOf()
-                      : requireDroppable(id, evenIfOpen))
-                  .thenCompose(
-                      checked ->
-                          store.update(
-                              id,
-                              (stored, begun) ->
-                                  Optional.of(stored.orElse(entry))
-                                      .filter(now -> now.generation() == entry.generation())
-                                      .map(CatalogTransitions::dropping)))
-                  .thenCompose(
-                      marked -> finish(id, () -> requireDeleted(id), POLLING, deadlineNanos));
-            });
+        .thenCompose(catalog -> {
+          Entry entry = catalog.entries().get(id);
+          if (entry == null) {
+            throw new RefusedException(
+                "the catalog has no "
+                    + id
+                    + ", only "
+                    + PhraseFormatter.names(catalog.entries().keySet()));
+          } else if (id.kind().equals(StoreViewCatalog.KIND)) {
+            return finish(
+                id, () -> clear(id), StepRetryRule.pausing(1_000_000L, 1_000_000L), deadlineNanos);
+          }
+          return (entry.phase().isDropped()
+                  ? CompletableFuture.allOf()
+                  : requireDroppable(id, evenIfOpen))
+              .thenCompose(checked ->
+                  store.update(
+                      id,
+                      (stored, begun) ->
+                          Optional.of(stored.orElse(entry))
+                              .filter(now -> now.generation() == entry.generation())
+                              .map(CatalogTransitions::dropping)))
+              .thenCompose(marked -> finish(id, () -> requireDeleted(id), POLLING, deadlineNanos));
+        });
   }
 
   private CompletableFuture<Void> requireDroppable(ComponentId id, boolean evenIfOpen) {
     return observer
         .survey(agent.members())
-        .thenAccept(
-            survey -> {
-              if (!evenIfOpen && !survey.users(id).isEmpty()) {
-                throw new RefusedException(
-                    id
-                        + " is open on "
-                        + PhraseFormatter.names(survey.users(id))
-                        + "; close it there first");
-              }
-            });
+        .thenAccept(survey -> {
+          if (!evenIfOpen && !survey.users(id).isEmpty()) {
+            throw new RefusedException(
+                id
+                    + " is open on "
+                    + PhraseFormatter.names(survey.users(id))
+                    + "; close it there first");
+          }
+        });
   }
 
   private CompletableFuture<Void> finish(
@@ -138,43 +126,39 @@ public final class CatalogRequestHandler {
       long deadlineNanos) {
     return scope
         .repeat(step, rule.within(deadlineNanos - scope.nowNanos()))
-        .exceptionally(
-            failure -> {
-              throw new IndeterminateException(
-                  id + " is not deleted completely: " + FailureInspector.reason(failure), failure);
-            });
+        .exceptionally(failure -> {
+          throw new IndeterminateException(
+              id + " is not deleted completely: " + FailureInspector.reason(failure), failure);
+        });
   }
 
   private CompletableFuture<Void> clear(ComponentId id) {
     return views
         .deleteSome(id.name())
-        .thenAccept(
-            more -> {
-              if (more) {
-                throw new RefusedException("it has further keys; drop it again");
-              }
-            });
+        .thenAccept(more -> {
+          if (more) {
+            throw new RefusedException("it has further keys; drop it again");
+          }
+        });
   }
 
   private CompletableFuture<Void> requireDeleted(ComponentId id) {
     return store
         .entry(id)
-        .thenCompose(
-            found -> {
-              if (found.orElseThrow().phase() != Phase.DROPPING) {
-                return CompletableFuture.allOf();
-              }
-              List<NodeId> holders =
-                  agent.members().stream().filter(found.get().holders()::contains).toList();
-              return observer
-                  .survey(holders, "node")
-                  .thenAccept(
-                      survey -> {
-                        if (holders.isEmpty() || !survey.up().isEmpty()) {
-                          throw new RefusedException(
-                              holders + " are still deleting its files; see their logs");
-                        }
-                      });
-            });
+        .thenCompose(found -> {
+          if (found.orElseThrow().phase() != Phase.DROPPING) {
+            return CompletableFuture.allOf();
+          }
+          List<NodeId> holders =
+              agent.members().stream().filter(found.get().holders()::contains).toList();
+          return observer
+              .survey(holders, "node")
+              .thenAccept(survey -> {
+                if (holders.isEmpty() || !survey.up().isEmpty()) {
+                  throw new RefusedException(
+                      holders + " are still deleting its files; see their logs");
+                }
+              });
+        });
   }
 }

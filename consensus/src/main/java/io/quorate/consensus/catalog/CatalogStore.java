@@ -132,11 +132,10 @@ public final class CatalogStore {
     SortedMap<NodeId, List<RemovalReceipt>> byNode = new TreeMap<>();
     receipts
         .items()
-        .forEach(
-            item ->
-                byNode
-                    .computeIfAbsent(item.value().node(), first -> new ArrayList<>())
-                    .add(item.value()));
+        .forEach(item ->
+            byNode
+                .computeIfAbsent(item.value().node(), first -> new ArrayList<>())
+                .add(item.value()));
     list.leaving().forEach(node -> byNode.putIfAbsent(node, List.of()));
     list.wanted().nodes().forEach(node -> byNode.put(node, List.of()));
     SortedMap<NodeId, Catalog.Member> members = new TreeMap<>();
@@ -221,12 +220,11 @@ public final class CatalogStore {
         Math.floorMod(
             SplitMix.mix(scope.nowNanos() ^ keys.environment().self().value().hashCode()),
             maxNanos + 1);
-    return scope.call(
-        () -> {
-          CompletableFuture<Void> paused = new CompletableFuture<>();
-          scope.later(nanos, () -> paused.complete(null));
-          return paused;
-        });
+    return scope.call(() -> {
+      CompletableFuture<Void> paused = new CompletableFuture<>();
+      scope.later(nanos, () -> paused.complete(null));
+      return paused;
+    });
   }
 
   /** The two keys are read concurrently, so the write checks both. */
@@ -277,38 +275,35 @@ public final class CatalogStore {
   CompletableFuture<?> finishDrop(ComponentId id, Spec own, Collection<NodeId> members) {
     return entries
         .get(id.toString())
-        .thenCompose(
-            found -> {
-              Entry entry = found.orElseThrow().value();
-              if (entry.phase() != Phase.DROPPING
-                  || !Collections.disjoint(entry.holders(), members)) {
-                return CompletableFuture.allOf();
-              }
-              String name = LegacyComponentLayout.nameOf(id);
-              Transaction<String, byte[]> write =
-                  write(id, found, CatalogTransitions.in(Phase.DROPPED, entry));
-              own.values().forEach(value -> write.delete("item/" + value));
-              // The Spring starter keeps placements under the directory of their store.
-              own.directories().forEach(directory -> write.delete("placement/" + directory));
-              return write
-                  .delete(begunKey(id))
-                  .delete("first/" + name)
-                  .delete(JOBS + id)
-                  .delete(ACCEPTED + id)
-                  .commit()
-                  .thenRun(() -> {});
-            });
+        .thenCompose(found -> {
+          Entry entry = found.orElseThrow().value();
+          if (entry.phase() != Phase.DROPPING || !Collections.disjoint(entry.holders(), members)) {
+            return CompletableFuture.allOf();
+          }
+          String name = LegacyComponentLayout.nameOf(id);
+          Transaction<String, byte[]> write =
+              write(id, found, CatalogTransitions.in(Phase.DROPPED, entry));
+          own.values().forEach(value -> write.delete("item/" + value));
+          // The Spring starter keeps placements under the directory of their store.
+          own.directories().forEach(directory -> write.delete("placement/" + directory));
+          return write
+              .delete(begunKey(id))
+              .delete("first/" + name)
+              .delete(JOBS + id)
+              .delete(ACCEPTED + id)
+              .commit()
+              .thenRun(() -> {});
+        });
   }
 
   /** The components that have been ready on a node of any release. */
   CompletableFuture<List<ComponentId>> begun() {
     return keys.scanPrefix(BEGUN, MAX_ITEMS, Read.LINEARIZABLE)
-        .thenApply(
-            scan ->
-                scan.items().stream()
-                    .map(item -> LegacyComponentLayout.idOf(item.key().substring(BEGUN.length())))
-                    .filter(id -> !id.equals(ComponentKinds.COORDINATION_GROUP))
-                    .toList());
+        .thenApply(scan ->
+            scan.items().stream()
+                .map(item -> LegacyComponentLayout.idOf(item.key().substring(BEGUN.length())))
+                .filter(id -> !id.equals(ComponentKinds.COORDINATION_GROUP))
+                .toList());
   }
 
   /**
@@ -318,16 +313,15 @@ public final class CatalogStore {
   CompletableFuture<?> enrol(NodeId node) {
     return levels
         .get(node.value())
-        .thenCompose(
-            found ->
-                found.isPresent()
-                    ? CompletableFuture.allOf()
-                    : levels
-                        .transaction()
-                        .evenIfFull()
-                        .put(node.value(), 1L)
-                        .commit()
-                        .thenRun(() -> {}));
+        .thenCompose(found ->
+            found.isPresent()
+                ? CompletableFuture.allOf()
+                : levels
+                    .transaction()
+                    .evenIfFull()
+                    .put(node.value(), 1L)
+                    .commit()
+                    .thenRun(() -> {}));
   }
 
   /** Stores a receipt that a component has given. */
@@ -339,18 +333,17 @@ public final class CatalogStore {
   public CompletableFuture<?> recordIfAbsent(RemovalReceipt receipt) {
     return receipts
         .get(keyOf(receipt))
-        .thenCompose(
-            found -> {
-              Transaction<String, RemovalReceipt> write = receipts.transaction().evenIfFull();
-              // A component that runs on only some nodes cannot tell that it is closed on the
-              // others.
-              found
-                  .filter(own -> receipt.isUnrepaired() && own.value().loss().isPresent())
-                  .ifPresentOrElse(
-                      own -> write.ifVersion(keyOf(receipt), own.version()),
-                      () -> write.ifAbsent(keyOf(receipt)));
-              return write.put(keyOf(receipt), receipt).commit();
-            });
+        .thenCompose(found -> {
+          Transaction<String, RemovalReceipt> write = receipts.transaction().evenIfFull();
+          // A component that runs on only some nodes cannot tell that it is closed on the
+          // others.
+          found
+              .filter(own -> receipt.isUnrepaired() && own.value().loss().isPresent())
+              .ifPresentOrElse(
+                  own -> write.ifVersion(keyOf(receipt), own.version()),
+                  () -> write.ifAbsent(keyOf(receipt)));
+          return write.put(keyOf(receipt), receipt).commit();
+        });
   }
 
   /** Reads the facts that protect closed components. */
@@ -372,12 +365,11 @@ public final class CatalogStore {
   /** The receipts of nodes whose replicas have not been rebuilt. */
   public CompletableFuture<List<RemovalReceipt>> unrepaired() {
     return scan(receipts)
-        .thenApply(
-            found ->
-                found.items().stream()
-                    .map(Scan.Item::value)
-                    .filter(RemovalReceipt::isUnrepaired)
-                    .toList());
+        .thenApply(found ->
+            found.items().stream()
+                .map(Scan.Item::value)
+                .filter(RemovalReceipt::isUnrepaired)
+                .toList());
   }
 
   /** Records that the replica of an {@link #unrepaired} receipt has been rebuilt. */
@@ -400,11 +392,10 @@ public final class CatalogStore {
    */
   public CompletableFuture<?> prune() {
     return scan(receipts)
-        .thenCompose(
-            found ->
-                found.items().isEmpty()
-                    ? CompletableFuture.allOf()
-                    : list().thenCompose(state -> prune(found.items(), state)));
+        .thenCompose(found ->
+            found.items().isEmpty()
+                ? CompletableFuture.allOf()
+                : list().thenCompose(state -> prune(found.items(), state)));
   }
 
   private CompletableFuture<Void> prune(
@@ -419,25 +410,21 @@ public final class CatalogStore {
         NodeListState.without(newestFirst, state.all()).stream().skip(MAX_REMOVED).toList();
     List<Scan.Item<String, RemovalReceipt>> obsolete =
         found.stream()
-            .filter(
-                item ->
-                    expired.contains(item.value().node())
-                        || state.wanted().nodes().contains(item.value().node()))
+            .filter(item ->
+                expired.contains(item.value().node())
+                    || state.wanted().nodes().contains(item.value().node()))
             .toList();
     return FutureCombinators.each(expired, this::expire)
-        .thenCompose(
-            done ->
-                FutureCombinators.each(
-                    obsolete, item -> receipts.delete(item.key(), item.version())));
+        .thenCompose(done ->
+            FutureCombinators.each(obsolete, item -> receipts.delete(item.key(), item.version())));
   }
 
   private CompletableFuture<?> expire(NodeId node) {
     return entries()
-        .thenCompose(
-            all ->
-                FutureCombinators.each(
-                    all.keySet(),
-                    id -> change(id, entry -> CatalogTransitions.released(entry, List.of(node)))))
+        .thenCompose(all ->
+            FutureCombinators.each(
+                all.keySet(),
+                id -> change(id, entry -> CatalogTransitions.released(entry, List.of(node)))))
         .thenCompose(done -> levels.delete(node.value()));
   }
 }

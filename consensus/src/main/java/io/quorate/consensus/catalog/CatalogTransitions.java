@@ -80,13 +80,12 @@ final class CatalogTransitions {
     return stored
         .filter(entry -> entry.phase() != Phase.DROPPED)
         .map(CatalogTransitions::activated)
-        .orElseGet(
-            () ->
-                new Entry(
-                    nextGeneration(stored),
-                    LegacyComponentLayout.specOf(id),
-                    Phase.ACTIVE,
-                    new TreeSet<>(nodes)));
+        .orElseGet(() ->
+            new Entry(
+                nextGeneration(stored),
+                LegacyComponentLayout.specOf(id),
+                Phase.ACTIVE,
+                new TreeSet<>(nodes)));
   }
 
   private static long nextGeneration(Optional<Entry> stored) {

@@ -26,39 +26,35 @@ public record ClosedMajorityCheck(
     List<String> obstacles = new ArrayList<>();
     catalog
         .entries()
-        .forEach(
-            (id, entry) -> {
-              List<NodeId> gone =
-                  departing.stream()
-                      .filter(
-                          node ->
-                              entry.holders().contains(node) && survey.isUnreachable(node.value()))
-                      .toList();
-              Collection<NodeId> givenUp =
-                  accepted.containsKey(id) ? accepted.get(id).nodes() : List.of();
-              if (survey.mayHaveData(id, entry)
-                  && isClosed(id, entry, survey)
-                  && !givenUp.containsAll(gone)) {
-                SortedSet<NodeId> lost = new TreeSet<>(gone);
+        .forEach((id, entry) -> {
+          List<NodeId> gone =
+              departing.stream()
+                  .filter(
+                      node -> entry.holders().contains(node) && survey.isUnreachable(node.value()))
+                  .toList();
+          Collection<NodeId> givenUp =
+              accepted.containsKey(id) ? accepted.get(id).nodes() : List.of();
+          if (survey.mayHaveData(id, entry)
+              && isClosed(id, entry, survey)
+              && !givenUp.containsAll(gone)) {
+            SortedSet<NodeId> lost = new TreeSet<>(gone);
+            entry.holders().stream().filter(node -> leftWhileClosed(node, id)).forEach(lost::add);
+            long holders =
                 entry.holders().stream()
-                    .filter(node -> leftWhileClosed(node, id))
-                    .forEach(lost::add);
-                long holders =
-                    entry.holders().stream()
-                        .filter(node -> lost.contains(node) || isListed(node))
-                        .count();
-                if (2L * lost.size() >= Math.min(holders, mostReplicas(id))) {
-                  obstacles.add(
-                      id
-                          + " is closed, and would lose its majority with "
-                          + PhraseFormatter.names(lost)
-                          + "; open it on all nodes, drop it, or give its writes up: quorate"
-                          + " accept-loss "
-                          + id
-                          + " --execute");
-                }
-              }
-            });
+                    .filter(node -> lost.contains(node) || isListed(node))
+                    .count();
+            if (2L * lost.size() >= Math.min(holders, mostReplicas(id))) {
+              obstacles.add(
+                  id
+                      + " is closed, and would lose its majority with "
+                      + PhraseFormatter.names(lost)
+                      + "; open it on all nodes, drop it, or give its writes up: quorate"
+                      + " accept-loss "
+                      + id
+                      + " --execute");
+            }
+          }
+        });
     return obstacles;
   }
 

@@ -53,16 +53,13 @@ record ComponentFiles(Raft raft, Scope scope) {
     List<String> kept =
         others(id, entries).stream().flatMap(spec -> spec.directories().stream()).toList();
     return raft.stored()
-        .thenCompose(
-            groups ->
-                FutureCombinators.each(
-                    groups.stream().filter(group -> owns(id, group, entries)).toList(),
-                    raft::delete))
-        .thenCompose(
-            done ->
-                FutureCombinators.each(
-                    entries.get(id).spec().directories(),
-                    directory -> onDisk(storage -> deleteDurably(storage, directory, kept))));
+        .thenCompose(groups ->
+            FutureCombinators.each(
+                groups.stream().filter(group -> owns(id, group, entries)).toList(), raft::delete))
+        .thenCompose(done ->
+            FutureCombinators.each(
+                entries.get(id).spec().directories(),
+                directory -> onDisk(storage -> deleteDurably(storage, directory, kept))));
   }
 
   private static boolean owns(
@@ -111,12 +108,11 @@ record ComponentFiles(Raft raft, Scope scope) {
   CompletableFuture<List<ComponentId>> quorumStores() {
     return !raft.options().durable()
         ? CompletableFuture.completedFuture(List.of())
-        : onDisk(
-            storage ->
-                storage.list("").stream()
-                    .map(name -> new ComponentId("quorum", name))
-                    .filter(id -> !LegacyComponentLayout.directoriesOf(id, storage).isEmpty())
-                    .toList());
+        : onDisk(storage ->
+            storage.list("").stream()
+                .map(name -> new ComponentId("quorum", name))
+                .filter(id -> !LegacyComponentLayout.directoriesOf(id, storage).isEmpty())
+                .toList());
   }
 
   /**

@@ -33,39 +33,34 @@ public record ComponentMover(
     List<NodeId> ids = nodes.stream().map(ListedNode::id).toList();
     return value
         .read()
-        .thenCompose(
-            found -> {
-              ComponentNodes last =
-                  found.map(its -> ComponentNodes.decode(its.value())).orElse(ComponentNodes.NONE);
-              long version = found.map(AgreedValue.Version::version).orElse(0L);
-              if (!last.adding(ids).equals(last)) {
-                return value
-                    .compareAndSet(version, last.adding(ids).encode())
-                    .thenCompose(recorded -> to(nodes));
-              }
-              // A lost race is harmless: the winner has recorded a later change.
-              return converge(nodes, last.former(ids))
-                  .thenCompose(
-                      done ->
-                          value.compareAndSet(version, new ComponentNodes(ids, List.of()).encode()))
-                  .thenRun(() -> {});
-            });
+        .thenCompose(found -> {
+          ComponentNodes last =
+              found.map(its -> ComponentNodes.decode(its.value())).orElse(ComponentNodes.NONE);
+          long version = found.map(AgreedValue.Version::version).orElse(0L);
+          if (!last.adding(ids).equals(last)) {
+            return value
+                .compareAndSet(version, last.adding(ids).encode())
+                .thenCompose(recorded -> to(nodes));
+          }
+          // A lost race is harmless: the winner has recorded a later change.
+          return converge(nodes, last.former(ids))
+              .thenCompose(
+                  done -> value.compareAndSet(version, new ComponentNodes(ids, List.of()).encode()))
+              .thenRun(() -> {});
+        });
   }
 
   private CompletableFuture<Void> converge(List<ListedNode> nodes, List<NodeId> former) {
     return catalog
         .store()
         .list()
-        .thenCompose(
-            list ->
-                appointSuccessors(list)
-                    .thenApply(appointed -> describe(list, targets(list, nodes, former), former))
-                    .thenCompose(component::converge)
-                    .thenCompose(
-                        handoff ->
-                            store(
-                                handoff,
-                                node -> former.contains(node) || list.leaving().contains(node))));
+        .thenCompose(list ->
+            appointSuccessors(list)
+                .thenApply(appointed -> describe(list, targets(list, nodes, former), former))
+                .thenCompose(component::converge)
+                .thenCompose(handoff ->
+                    store(
+                        handoff, node -> former.contains(node) || list.leaving().contains(node))));
   }
 
   /**
@@ -108,16 +103,14 @@ public record ComponentMover(
     receipts.removeIf(receipt -> !leaves.test(receipt.node()));
     return receipts.isEmpty()
         ? CompletableFuture.allOf()
-        : catalog.insist(
-            () ->
-                catalog
-                    .holders(id)
-                    .thenCompose(
-                        holders ->
-                            FutureCombinators.each(
-                                receipts.stream()
-                                    .filter(receipt -> holders.contains(receipt.node()))
-                                    .toList(),
-                                catalog.store()::record)));
+        : catalog.insist(() ->
+            catalog
+                .holders(id)
+                .thenCompose(holders ->
+                    FutureCombinators.each(
+                        receipts.stream()
+                            .filter(receipt -> holders.contains(receipt.node()))
+                            .toList(),
+                        catalog.store()::record)));
   }
 }

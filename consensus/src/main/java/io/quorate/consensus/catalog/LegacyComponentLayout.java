@@ -65,9 +65,8 @@ public final class LegacyComponentLayout {
           ComponentFiles.namesIn(storage, name).contains("members") ? List.of(name) : List.of();
       case "checkpoints" ->
           ComponentFiles.namesIn(storage, name).stream()
-                  .anyMatch(
-                      each ->
-                          ComponentFiles.namesIn(storage, name + "/" + each).contains("manifest"))
+                  .anyMatch(each ->
+                      ComponentFiles.namesIn(storage, name + "/" + each).contains("manifest"))
               ? List.of(name)
               : List.of();
       case "tables" -> Stream.of("parameters/job-" + name).filter(storage::exists).toList();

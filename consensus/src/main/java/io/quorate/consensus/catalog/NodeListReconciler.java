@@ -126,14 +126,11 @@ public final class NodeListReconciler {
     return nodes.stream()
         .filter(node -> list.wanted().nodes().contains(node.id()))
         .filter(node -> unreachable.getOrDefault(node.id(), Duration.ZERO).compareTo(limit) >= 0)
-        .filter(
-            node ->
-                node.zone().isEmpty()
-                    || nodes.stream()
-                        .anyMatch(
-                            other ->
-                                other.zone().equals(node.zone())
-                                    && !unreachable.containsKey(other.id())))
+        .filter(node ->
+            node.zone().isEmpty()
+                || nodes.stream()
+                    .anyMatch(other ->
+                        other.zone().equals(node.zone()) && !unreachable.containsKey(other.id())))
         .map(ListedNode::id)
         .findFirst();
   }
@@ -209,10 +206,9 @@ public final class NodeListReconciler {
   private static Stream<ComponentId> held(
       SortedMap<ComponentId, Catalog.Entry> entries, ClusterSurvey survey, NodeId node) {
     return entries.entrySet().stream()
-        .filter(
-            each ->
-                survey.mayHaveData(each.getKey(), each.getValue())
-                    && each.getValue().holders().contains(node))
+        .filter(each ->
+            survey.mayHaveData(each.getKey(), each.getValue())
+                && each.getValue().holders().contains(node))
         .map(Map.Entry::getKey);
   }
 
@@ -221,10 +217,8 @@ public final class NodeListReconciler {
     List<RemovalReceipt> receipts = new ArrayList<>();
     for (NodeId node : departing) {
       held(entries, seen.survey, node)
-          .forEach(
-              id ->
-                  receipts.add(
-                      new RemovalReceipt(node, id, loss(id, entries.get(id), seen, node))));
+          .forEach(id ->
+              receipts.add(new RemovalReceipt(node, id, loss(id, entries.get(id), seen, node))));
     }
     return receipts;
   }

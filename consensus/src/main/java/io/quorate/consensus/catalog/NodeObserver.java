@@ -67,19 +67,17 @@ public final class NodeObserver {
   private CompletableFuture<NodeStatus> ask(NodeId node, Report request) {
     return timeouts
         .ask(node, timeout -> admin.ask(node, "report", request, timeout))
-        .handle(
-            (report, failure) -> {
-              boolean answered =
-                  failure == null || Result.ofFailure(failure) instanceof Result.NotOpen;
-              if (answered) {
-                unreachableSinceNanos.remove(node);
-              } else {
-                unreachableSinceNanos.putIfAbsent(node, environment.clock().monotonicNanos());
-              }
-              return failure == null
-                  ? StatusReportCodec.node(report.toMap())
-                  : StatusReportCodec.missing(node.value(), FailureInspector.reason(failure));
-            });
+        .handle((report, failure) -> {
+          boolean answered = failure == null || Result.ofFailure(failure) instanceof Result.NotOpen;
+          if (answered) {
+            unreachableSinceNanos.remove(node);
+          } else {
+            unreachableSinceNanos.putIfAbsent(node, environment.clock().monotonicNanos());
+          }
+          return failure == null
+              ? StatusReportCodec.node(report.toMap())
+              : StatusReportCodec.missing(node.value(), FailureInspector.reason(failure));
+        });
   }
 
   /** The nodes whose last request has failed, each with the time since its first failure. */
@@ -109,13 +107,12 @@ public final class NodeObserver {
     return queries
         .roster(id, node)
         .thenCompose(runs -> queries.works(id, node))
-        .thenAccept(
-            works -> {
-              if (!works) {
-                throw new RefusedException(
-                    "group " + group + " has not started on " + node + ", or its disk is broken");
-              }
-            });
+        .thenAccept(works -> {
+          if (!works) {
+            throw new RefusedException(
+                "group " + group + " has not started on " + node + ", or its disk is broken");
+          }
+        });
   }
 
   /**
@@ -127,13 +124,10 @@ public final class NodeObserver {
     CompletableFuture<Void> asked = CompletableFuture.allOf();
     for (NodeId node : candidates) {
       asked =
-          asked.thenCompose(
-              done ->
-                  found.size() >= count
-                      ? CompletableFuture.allOf()
-                      : probe(node, groups)
-                          .thenRun(() -> found.add(node))
-                          .exceptionally(down -> null));
+          asked.thenCompose(done ->
+              found.size() >= count
+                  ? CompletableFuture.allOf()
+                  : probe(node, groups).thenRun(() -> found.add(node)).exceptionally(down -> null));
     }
     return asked.thenApply(done -> found);
   }

@@ -56,9 +56,8 @@ final class StoreViewCatalog {
     return stores
         .scanPrefix(
             Codec.STRING.encode(Text.requireName("store", name) + "/"), BATCH, Read.LINEARIZABLE)
-        .thenCompose(
-            scan ->
-                FutureCombinators.each(scan.items(), item -> stores.delete(item.key()))
-                    .thenApply(done -> !scan.items().isEmpty()));
+        .thenCompose(scan ->
+            FutureCombinators.each(scan.items(), item -> stores.delete(item.key()))
+                .thenApply(done -> !scan.items().isEmpty()));
   }
 }

@@ -144,30 +144,28 @@ public final class Cluster implements ClusterNode, Lifecycle {
     this.joined =
         begun
             .thenCompose(member -> agreedId.begin())
-            .thenCompose(
-                agreed ->
-                    CompletableFuture.allOf(
-                        addressRegistry.begin(agreedId.hasOriginalInitialMembers()),
-                        components.begin(maintainer)));
+            .thenCompose(agreed ->
+                CompletableFuture.allOf(
+                    addressRegistry.begin(agreedId.hasOriginalInitialMembers()),
+                    components.begin(maintainer)));
     components.await(
         ComponentKinds.COORDINATION_GROUP,
         () -> joined.thenCompose(member -> coordination.ready()));
     Registration calls = InitialMemberProber.start(context, start);
     Registration report =
         admin.register(ComponentKinds.CLUSTER.kind(), ComponentKinds.CLUSTER.name(), operations);
-    closeInOrder(
-        () -> {
-          scope.close();
-          calls.close();
-          catalog.close();
-          if (ownsEnvironment) {
-            coordination.close();
-          } else {
-            report.close();
-          }
-          termination.closed();
-          return CompletableFuture.allOf();
-        });
+    closeInOrder(() -> {
+      scope.close();
+      calls.close();
+      catalog.close();
+      if (ownsEnvironment) {
+        coordination.close();
+      } else {
+        report.close();
+      }
+      termination.closed();
+      return CompletableFuture.allOf();
+    });
     parts.push(
         ClosingStage.NOTICE.add(
             environment,
@@ -216,21 +214,19 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
     @Override
     public void stop(String reason) {
-      scope.execute(
-          () -> {
-            if (!scope.isClosed()) {
-              String message =
-                  "split brain: the initial members have bootstrapped a cluster beside an older one"
-                      + " ("
-                      + reason
-                      + "). Start this node with an empty directory to rejoin the older cluster";
-              log.error("node stops reason={}", message);
-              termination.failWith(
-                  CompletableFuture.failedFuture(new IllegalStateException(message)));
-              scope.close();
-              environment().close();
-            }
-          });
+      scope.execute(() -> {
+        if (!scope.isClosed()) {
+          String message =
+              "split brain: the initial members have bootstrapped a cluster beside an older one"
+                  + " ("
+                  + reason
+                  + "). Start this node with an empty directory to rejoin the older cluster";
+          log.error("node stops reason={}", message);
+          termination.failWith(CompletableFuture.failedFuture(new IllegalStateException(message)));
+          scope.close();
+          environment().close();
+        }
+      });
     }
   }
 

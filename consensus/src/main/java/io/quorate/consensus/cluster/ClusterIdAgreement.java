@@ -115,12 +115,11 @@ final class ClusterIdAgreement {
     identity.adopt(id);
     log.info("node belongs to the cluster node={} cluster={}", environment.self(), id.text());
     return write(id)
-        .exceptionally(
-            failure -> {
-              scope.then(
-                  bootstrap.insist("the file with the id", () -> write(id)), (done, closed) -> {});
-              return null;
-            });
+        .exceptionally(failure -> {
+          scope.then(
+              bootstrap.insist("the file with the id", () -> write(id)), (done, closed) -> {});
+          return null;
+        });
   }
 
   private CompletableFuture<Void> write(ClusterId id) {

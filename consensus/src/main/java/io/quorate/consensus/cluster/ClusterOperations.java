@@ -141,9 +141,8 @@ final class ClusterOperations implements Operable, ReadCheck {
     boolean moving =
         context.catalog().latest().members().values().stream()
             .map(Catalog.Member::state)
-            .anyMatch(
-                state ->
-                    state == Catalog.Member.State.JOINING || state == Catalog.Member.State.LEAVING);
+            .anyMatch(state ->
+                state == Catalog.Member.State.JOINING || state == Catalog.Member.State.LEAVING);
     return moving ? LEADERLESS_WHILE_MOVING_NANOS : LEADERLESS_NANOS;
   }
 

@@ -201,19 +201,18 @@ public record ClusterOptions(
 
   /** Names the cluster. Nodes and certificates of a cluster with another name are refused. */
   public ClusterOptions withName(String name) {
-    return withEnvironment(
-        old ->
-            new EnvironmentOptions(
-                old.self(),
-                name,
-                old.dataDirectory(),
-                old.transport(),
-                old.loops(),
-                old.metrics(),
-                old.zone(),
-                old.rights(),
-                old.context(),
-                old.nonBlockingCalls()));
+    return withEnvironment(old ->
+        new EnvironmentOptions(
+            old.self(),
+            name,
+            old.dataDirectory(),
+            old.transport(),
+            old.loops(),
+            old.metrics(),
+            old.zone(),
+            old.rights(),
+            old.context(),
+            old.nonBlockingCalls()));
   }
 
   /**

@@ -122,14 +122,13 @@ final class ComponentStartup {
     return answers
         .get()
         .thenCompose(answered -> context.observer().surveyOwn(id))
-        .thenCompose(
-            own -> {
-              if (!own.isUp(self.value())
-                  || !own.parts(id).stream().allMatch(part -> part.status().isReady())) {
-                throw new RefusedException("this node has not caught up");
-              }
-              return finished ? CompletableFuture.allOf() : context.catalog().activate(id);
-            })
+        .thenCompose(own -> {
+          if (!own.isUp(self.value())
+              || !own.parts(id).stream().allMatch(part -> part.status().isReady())) {
+            throw new RefusedException("this node has not caught up");
+          }
+          return finished ? CompletableFuture.allOf() : context.catalog().activate(id);
+        })
         .thenRun(() -> finished = true)
         .whenComplete(
             (done, failure) -> reason = failure == null ? "" : FailureInspector.reason(failure));

@@ -212,12 +212,11 @@ final class GroupBootstrap {
   static CompletableFuture<Void> firstRead(RaftNode<?, ?, ?> group) {
     return group
         .<Void>read(machine -> null, Read.LINEARIZABLE)
-        .exceptionallyCompose(
-            failure ->
-                CompletableFuture.failedFuture(
-                    FinalFailureClassifier.isFinal(failure)
-                        ? failure
-                        : new RefusedException(FailureInspector.reason(failure))));
+        .exceptionallyCompose(failure ->
+            CompletableFuture.failedFuture(
+                FinalFailureClassifier.isFinal(failure)
+                    ? failure
+                    : new RefusedException(FailureInspector.reason(failure))));
   }
 
   /** A group follows the list only once it has begun, so that it blocks no change until then. */
@@ -226,18 +225,16 @@ final class GroupBootstrap {
       throw group.failure().get();
     }
     return voters(group)
-        .thenCompose(
-            voters ->
-                begunGroups
-                    .get(group.group())
-                    .thenCompose(
-                        begun -> {
-                          Runnable following = () -> followList(group, voters);
-                          if (begun.isPresent()) {
-                            following.run();
-                          }
-                          return advance(group, voters, begun.isPresent()).thenRun(following);
-                        }));
+        .thenCompose(voters ->
+            begunGroups
+                .get(group.group())
+                .thenCompose(begun -> {
+                  Runnable following = () -> followList(group, voters);
+                  if (begun.isPresent()) {
+                    following.run();
+                  }
+                  return advance(group, voters, begun.isPresent()).thenRun(following);
+                }));
   }
 
   private void followList(RaftNode<?, ?, ?> group, List<NodeId> voters) {
@@ -261,10 +258,9 @@ final class GroupBootstrap {
     SortedSet<NodeId> all = members();
     return requireNew(group, all, begun ? all.size() : all.size() / 2 + 1)
         .thenCompose(fresh -> found(group, voters))
-        .thenRun(
-            () -> {
-              throw new RefusedException("it has no leader yet");
-            });
+        .thenRun(() -> {
+          throw new RefusedException("it has no leader yet");
+        });
   }
 
   /** The agreed first voters of {@code group}, which this node proposes if there are none. */
@@ -274,12 +270,11 @@ final class GroupBootstrap {
     }
     return firstVoters
         .get(group.group())
-        .thenCompose(
-            found ->
-                found.isPresent()
-                    ? CompletableFuture.completedFuture(
-                        Arrays.stream(found.get().value().split(",")).map(NodeId::of).toList())
-                    : propose(group).thenCompose(written -> voters(group)));
+        .thenCompose(found ->
+            found.isPresent()
+                ? CompletableFuture.completedFuture(
+                    Arrays.stream(found.get().value().split(",")).map(NodeId::of).toList())
+                : propose(group).thenCompose(written -> voters(group)));
   }
 
   private CompletableFuture<?> propose(RaftNode<?, ?, ?> group) {
@@ -287,14 +282,13 @@ final class GroupBootstrap {
         hasLog(group)
             ? adopt(group).thenApply(done -> group)
             : requireNew(group).thenApply(fresh -> coordination.node());
-    return model.thenCompose(
-        like ->
-            create(
-                firstVoters,
-                group.group(),
-                like.status().configuration().voters().stream()
-                    .map(NodeId::value)
-                    .collect(Collectors.joining(","))));
+    return model.thenCompose(like ->
+        create(
+            firstVoters,
+            group.group(),
+            like.status().configuration().voters().stream()
+                .map(NodeId::value)
+                .collect(Collectors.joining(","))));
   }
 
   /** Lists all members of a group that is older than the list, so that it loses none of them. */
@@ -302,14 +296,13 @@ final class GroupBootstrap {
     return group
         .read(machine -> true, Read.LINEARIZABLE)
         .thenCompose(current -> coordination.nodes().current())
-        .thenCompose(
-            listed -> {
-              SortedSet<NodeId> all = group.status().configuration().members();
-              all.addAll(listed);
-              return all.equals(listed)
-                  ? CompletableFuture.completedFuture(null)
-                  : coordination.nodes().set(all, TIMEOUT);
-            });
+        .thenCompose(listed -> {
+          SortedSet<NodeId> all = group.status().configuration().members();
+          all.addAll(listed);
+          return all.equals(listed)
+              ? CompletableFuture.completedFuture(null)
+              : coordination.nodes().set(all, TIMEOUT);
+        });
   }
 
   private CompletableFuture<Void> requireNew(RaftNode<?, ?, ?> group) {
@@ -346,22 +339,21 @@ final class GroupBootstrap {
             group,
             Stream.concat(start.initialMembers().stream(), others.stream()),
             start.initialMembers())
-        .thenAccept(
-            answers -> {
-              requireEmpty(group, start.initialMembers(), start.expected(), answers);
-              int known = Math.max(start.known(), answers.size());
-              List<NodeId> unreachable = having(Replica.UNREACHABLE, answers);
-              boolean allHeard = unreachable.isEmpty() && answers.size() == known;
-              if (!allHeard && having(Replica.EMPTY, answers).size() <= known / 2) {
-                throw new RefusedException(
-                    "it begins once "
-                        + (known / 2 + 1)
-                        + " of the "
-                        + known
-                        + " nodes in its settings run, since the unreachable ones may have its data"
-                        + (unreachable.isEmpty() ? "" : ": " + unreachable));
-              }
-            });
+        .thenAccept(answers -> {
+          requireEmpty(group, start.initialMembers(), start.expected(), answers);
+          int known = Math.max(start.known(), answers.size());
+          List<NodeId> unreachable = having(Replica.UNREACHABLE, answers);
+          boolean allHeard = unreachable.isEmpty() && answers.size() == known;
+          if (!allHeard && having(Replica.EMPTY, answers).size() <= known / 2) {
+            throw new RefusedException(
+                "it begins once "
+                    + (known / 2 + 1)
+                    + " of the "
+                    + known
+                    + " nodes in its settings run, since the unreachable ones may have its data"
+                    + (unreachable.isEmpty() ? "" : ": " + unreachable));
+          }
+        });
   }
 
   private CompletableFuture<SortedMap<NodeId, Replica>> replicas(
@@ -370,10 +362,9 @@ final class GroupBootstrap {
     return FutureCombinators.all(
             nodes
                 .distinct()
-                .map(
-                    node ->
-                        replicaOn(node, group.group(), initialMembers.contains(node))
-                            .thenAccept(state -> answers.put(node, state)))
+                .map(node ->
+                    replicaOn(node, group.group(), initialMembers.contains(node))
+                        .thenAccept(state -> answers.put(node, state)))
                 .toList())
         .thenApply(all -> answers);
   }
@@ -416,17 +407,16 @@ final class GroupBootstrap {
     return queries
         .state(ClientService.idOf(group), node)
         .thenApply(state -> stateOf(state, initialMember))
-        .exceptionallyCompose(
-            failure -> {
-              Replica state = stateAfter(failure, askedNanos, timeoutNanos);
-              // A starting node answers a request for its report before it answers the query.
-              return state != Replica.UNREACHABLE
-                  ? CompletableFuture.completedFuture(state)
-                  : admin
-                      .ask(node, "report", Report.EMPTY, Duration.ofNanos(timeoutNanos))
-                      .thenApply(report -> Replica.UNKNOWN)
-                      .exceptionally(again -> stateAfter(again, askedNanos, timeoutNanos));
-            });
+        .exceptionallyCompose(failure -> {
+          Replica state = stateAfter(failure, askedNanos, timeoutNanos);
+          // A starting node answers a request for its report before it answers the query.
+          return state != Replica.UNREACHABLE
+              ? CompletableFuture.completedFuture(state)
+              : admin
+                  .ask(node, "report", Report.EMPTY, Duration.ofNanos(timeoutNanos))
+                  .thenApply(report -> Replica.UNKNOWN)
+                  .exceptionally(again -> stateAfter(again, askedNanos, timeoutNanos));
+        });
   }
 
   private Replica stateAfter(Throwable failure, long askedNanos, long timeoutNanos) {
@@ -462,13 +452,12 @@ final class GroupBootstrap {
     return scope.repeat(
         () -> step.get().thenRun(() -> {}),
         StepRetryRule.pausing(20_000_000L, 250_000_000L)
-            .after(
-                failure -> {
-                  if (scope.nowNanos() - beganNanos > WARNING_NANOS && !logged.getAndSet(true)) {
-                    log.warn("{} is not ready reason={}", what, FailureInspector.reason(failure));
-                  }
-                  return coordination.node().failure().isEmpty()
-                      && !FinalFailureClassifier.isFinal(failure);
-                }));
+            .after(failure -> {
+              if (scope.nowNanos() - beganNanos > WARNING_NANOS && !logged.getAndSet(true)) {
+                log.warn("{} is not ready reason={}", what, FailureInspector.reason(failure));
+              }
+              return coordination.node().failure().isEmpty()
+                  && !FinalFailureClassifier.isFinal(failure);
+            }));
   }
 }

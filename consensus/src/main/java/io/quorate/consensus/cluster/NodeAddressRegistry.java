@@ -147,14 +147,13 @@ final class NodeAddressRegistry {
   }
 
   private CompletableFuture<Void> refresh() {
-    return scope.call(
-        () -> {
-          if (waiting == null) {
-            waiting = last.thenComposeAsync(before -> read(), scope);
-            last = waiting;
-          }
-          return waiting;
-        });
+    return scope.call(() -> {
+      if (waiting == null) {
+        waiting = last.thenComposeAsync(before -> read(), scope);
+        last = waiting;
+      }
+      return waiting;
+    });
   }
 
   private CompletableFuture<Void> read() {
@@ -171,12 +170,11 @@ final class NodeAddressRegistry {
   private CompletableFuture<Map<NodeId, ListedNode>> stored() {
     return store
         .scanAll(MAX_ENTRIES, Read.LINEARIZABLE)
-        .thenApply(
-            scan -> {
-              Map<NodeId, ListedNode> all = new TreeMap<>();
-              scan.items().forEach(item -> all.put(item.value().id(), item.value()));
-              return all;
-            });
+        .thenApply(scan -> {
+          Map<NodeId, ListedNode> all = new TreeMap<>();
+          scan.items().forEach(item -> all.put(item.value().id(), item.value()));
+          return all;
+        });
   }
 
   private CompletableFuture<?> compare(SortedSet<NodeId> ids, Map<NodeId, ListedNode> all) {
@@ -246,18 +244,16 @@ final class NodeAddressRegistry {
    */
   CompletableFuture<List<ListedNode>> describe(Collection<NodeId> ids) {
     return stored()
-        .thenCompose(
-            all -> {
-              List<CompletableFuture<ListedNode>> entries =
-                  ids.stream()
-                      .map(
-                          id ->
-                              all.containsKey(id)
-                                  ? CompletableFuture.completedFuture(all.get(id))
-                                  : ask(id))
-                      .toList();
-              return FutureCombinators.values(entries);
-            });
+        .thenCompose(all -> {
+          List<CompletableFuture<ListedNode>> entries =
+              ids.stream()
+                  .map(id ->
+                      all.containsKey(id)
+                          ? CompletableFuture.completedFuture(all.get(id))
+                          : ask(id))
+                  .toList();
+          return FutureCombinators.values(entries);
+        });
   }
 
   /**
@@ -267,18 +263,11 @@ final class NodeAddressRegistry {
     return observer
         .survey(List.of(id), "node")
         .thenApply(survey -> survey.node(id.value()))
-        .thenApply(
-            report ->
-                new ListedNode(
-                    id, report.address().map(Address::parse), report.zone(), new TreeMap<>()))
-        .thenCompose(
-            entry ->
-                store
-                    .transaction()
-                    .evenIfFull()
-                    .ifAbsent(id.value())
-                    .put(id.value(), entry)
-                    .commit())
+        .thenApply(report ->
+            new ListedNode(
+                id, report.address().map(Address::parse), report.zone(), new TreeMap<>()))
+        .thenCompose(entry ->
+            store.transaction().evenIfFull().ifAbsent(id.value()).put(id.value(), entry).commit())
         .thenCompose(outcome -> store.get(id.value()))
         .thenApply(found -> found.map(Versioned::value).orElse(ListedNode.of(id)));
   }

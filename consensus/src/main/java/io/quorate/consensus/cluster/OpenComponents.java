@@ -182,14 +182,12 @@ final class OpenComponents {
     refusals.remove(id);
     FutureCombinators.pipe(
         refusalOf(check -> check.refusalOf(id, spec))
-            .thenCompose(
-                refusal ->
-                    refusal.isPresent()
-                        ? CompletableFuture.completedFuture(refusal)
-                        : context.catalog().declare(id, spec, added::accepted))
-            .thenCompose(
-                refusal ->
-                    refusal.map(reason -> refuse(added, reason)).orElse(CompletableFuture.allOf())),
+            .thenCompose(refusal ->
+                refusal.isPresent()
+                    ? CompletableFuture.completedFuture(refusal)
+                    : context.catalog().declare(id, spec, added::accepted))
+            .thenCompose(refusal ->
+                refusal.map(reason -> refuse(added, reason)).orElse(CompletableFuture.allOf())),
         added.declared);
     return added;
   }
@@ -207,16 +205,12 @@ final class OpenComponents {
   private CompletableFuture<Optional<String>> refusalOf(
       Function<StoreOpeningCheck, CompletableFuture<Optional<String>>> question) {
     return StoreOpeningCheck.of(context.environment())
-        .map(
-            check ->
-                context
-                    .scope()
-                    .call(() -> joined)
-                    .thenCompose(
-                        member ->
-                            context
-                                .scope()
-                                .repeat(() -> question.apply(check), ComponentStartup.RULE)))
+        .map(check ->
+            context
+                .scope()
+                .call(() -> joined)
+                .thenCompose(member ->
+                    context.scope().repeat(() -> question.apply(check), ComponentStartup.RULE)))
         .orElse(CompletableFuture.completedFuture(Optional.empty()));
   }
 
@@ -236,11 +230,8 @@ final class OpenComponents {
         name,
         first ->
             refusalOf(its -> its.refusalOfStrong(name))
-                .thenAccept(
-                    refusal ->
-                        refusal
-                            .filter(any -> !isUsed(group))
-                            .ifPresent(it -> noteRefusal(id, it))));
+                .thenAccept(refusal ->
+                    refusal.filter(any -> !isUsed(group)).ifPresent(it -> noteRefusal(id, it))));
     if (refusals.containsKey(id)) {
       throw new IllegalStateException(refusals.get(id));
     }
@@ -356,11 +347,10 @@ final class OpenComponents {
     return () ->
         declarations()
             .thenCompose(declared -> FutureCombinators.each(strongChecks.values(), each -> each))
-            .thenCompose(
-                checked ->
-                    refusals.isEmpty()
-                        ? FutureCombinators.each(present, ComponentStartup::await)
-                        : CompletableFuture.failedFuture(
-                            new IllegalStateException(String.join(". ", refusals.values()))));
+            .thenCompose(checked ->
+                refusals.isEmpty()
+                    ? FutureCombinators.each(present, ComponentStartup::await)
+                    : CompletableFuture.failedFuture(
+                        new IllegalStateException(String.join(". ", refusals.values()))));
   }
 }

@@ -122,15 +122,14 @@ final class ReadMonitor {
     scope.then(
         overdue ? servingPeer() : CompletableFuture.completedFuture(Optional.<NodeId>empty()),
         (peer, never) -> {
-          peer.ifPresent(
-              serving -> {
-                open.failure =
-                    Optional.of(
-                        "reads fail on this node while "
-                            + serving
-                            + " serves; check its disk and its links");
-                open.decided.complete(null);
-              });
+          peer.ifPresent(serving -> {
+            open.failure =
+                Optional.of(
+                    "reads fail on this node while "
+                        + serving
+                        + " serves; check its disk and its links");
+            open.decided.complete(null);
+          });
           if (peer.isEmpty()) {
             scope.later(SECOND_NANOS, () -> judge(open));
           }
@@ -150,12 +149,11 @@ final class ReadMonitor {
                 context
                     .admin()
                     .ask(peer, "report", request, PEER_TIMEOUT)
-                    .thenAccept(
-                        report -> {
-                          if (serves(report)) {
-                            first.complete(Optional.of(peer));
-                          }
-                        })
+                    .thenAccept(report -> {
+                      if (serves(report)) {
+                        first.complete(Optional.of(peer));
+                      }
+                    })
                     .exceptionally(unreachable -> null)),
         (asked, never) -> first.complete(Optional.empty()));
     return first;

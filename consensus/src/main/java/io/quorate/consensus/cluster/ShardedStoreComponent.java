@@ -64,18 +64,16 @@ final class ShardedStoreComponent implements ClusterNode.Component {
    */
   CompletableFuture<Void> begin(CompletableFuture<Void> declared) {
     FutureCombinators.pipe(
-        declared.thenCompose(
-            stored ->
-                bootstrap.insist(
-                    "sharded store " + name,
-                    () ->
-                        layout
-                            .read()
-                            .thenCompose(
-                                found ->
-                                    found.isPresent() || scope.isClosed()
-                                        ? CompletableFuture.allOf()
-                                        : form()))),
+        declared.thenCompose(stored ->
+            bootstrap.insist(
+                "sharded store " + name,
+                () ->
+                    layout
+                        .read()
+                        .thenCompose(found ->
+                            found.isPresent() || scope.isClosed()
+                                ? CompletableFuture.allOf()
+                                : form()))),
         formed);
     return formed;
   }
@@ -99,20 +97,17 @@ final class ShardedStoreComponent implements ClusterNode.Component {
     SortedSet<NodeId> members = bootstrap.members();
     return observer
         .survey(members, "sharded")
-        .thenCompose(
-            survey -> {
-              List<NodeId> opened =
-                  survey.openers(new ComponentId("sharded", name)).stream()
-                      .map(NodeId::of)
-                      .toList();
-              List<NodeId> missing = NodeListState.without(members, opened);
-              if (missing.size() > survey.unreachable().size()
-                  || 2 * missing.size() >= members.size()) {
-                throw new RefusedException("it begins once " + missing + " have opened it");
-              }
-              boolean quorate = 2 * missing.size() < Math.min(options.replicas(), members.size());
-              return store.form(quorate ? members : opened, options, TIMEOUT);
-            });
+        .thenCompose(survey -> {
+          List<NodeId> opened =
+              survey.openers(new ComponentId("sharded", name)).stream().map(NodeId::of).toList();
+          List<NodeId> missing = NodeListState.without(members, opened);
+          if (missing.size() > survey.unreachable().size()
+              || 2 * missing.size() >= members.size()) {
+            throw new RefusedException("it begins once " + missing + " have opened it");
+          }
+          boolean quorate = 2 * missing.size() < Math.min(options.replicas(), members.size());
+          return store.form(quorate ? members : opened, options, TIMEOUT);
+        });
   }
 
   @Override
@@ -126,18 +121,17 @@ final class ShardedStoreComponent implements ClusterNode.Component {
   private CompletableFuture<Void> change(List<NodeId> ids) {
     return observer
         .survey(ids, "sharded")
-        .thenCompose(
-            survey -> {
-              List<NodeId> unreachable = survey.unreachable().stream().map(NodeId::of).toList();
-              List<NodeId> dead = new ArrayList<>(unreachable);
-              dead.removeIf(id -> store.members().contains(id) && !unreachableBefore.contains(id));
-              unreachableBefore = unreachable;
-              List<NodeId> next = new ArrayList<>(ids);
-              if (2 * dead.size() < ids.size()) {
-                next.removeAll(dead);
-              }
-              return store.changeNodes(next, TIMEOUT);
-            })
+        .thenCompose(survey -> {
+          List<NodeId> unreachable = survey.unreachable().stream().map(NodeId::of).toList();
+          List<NodeId> dead = new ArrayList<>(unreachable);
+          dead.removeIf(id -> store.members().contains(id) && !unreachableBefore.contains(id));
+          unreachableBefore = unreachable;
+          List<NodeId> next = new ArrayList<>(ids);
+          if (2 * dead.size() < ids.size()) {
+            next.removeAll(dead);
+          }
+          return store.changeNodes(next, TIMEOUT);
+        })
         .thenRun(() -> unreachableBefore = List.of());
   }
 

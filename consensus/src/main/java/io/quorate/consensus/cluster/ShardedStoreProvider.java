@@ -46,14 +46,13 @@ record ShardedStoreProvider(Cluster owner) implements StoreProvider {
     return cluster
         .agreed(id.name())
         .read()
-        .thenCompose(
-            layout ->
-                layout.isPresent()
-                    ? CompletableFuture.completedFuture(Optional.of(unused))
-                    : cluster
-                        .agreed(optionsName(id))
-                        .read()
-                        .thenApply(found -> found.map(its -> decode(its.value()))))
+        .thenCompose(layout ->
+            layout.isPresent()
+                ? CompletableFuture.completedFuture(Optional.of(unused))
+                : cluster
+                    .agreed(optionsName(id))
+                    .read()
+                    .thenApply(found -> found.map(its -> decode(its.value()))))
         .thenApply(
             found -> found.map(options -> () -> owner.sharded(id.name(), bytes, bytes, options)));
   }

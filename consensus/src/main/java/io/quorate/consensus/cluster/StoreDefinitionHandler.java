@@ -30,13 +30,12 @@ record StoreDefinitionHandler(
     }
     return provider
         .prepare(id, entry.spec(), cluster)
-        .thenCompose(
-            opening ->
-                opening.isEmpty()
-                    ? CompletableFuture.completedFuture(Report.EMPTY)
-                    : provider
-                        .define(id, entry.spec(), cluster)
-                        .thenApply(StoreDefinitionHandler::answer));
+        .thenCompose(opening ->
+            opening.isEmpty()
+                ? CompletableFuture.completedFuture(Report.EMPTY)
+                : provider
+                    .define(id, entry.spec(), cluster)
+                    .thenApply(StoreDefinitionHandler::answer));
   }
 
   private static Report answer(Optional<StoreDefinition> definition) {
@@ -49,11 +48,10 @@ record StoreDefinitionHandler(
         .catalog()
         .store()
         .entry(id)
-        .thenCompose(
-            found ->
-                found.filter(Catalog.Entry::holdsData).isPresent()
-                    ? CompletableFuture.allOf()
-                    : declare(id, definition));
+        .thenCompose(found ->
+            found.filter(Catalog.Entry::holdsData).isPresent()
+                ? CompletableFuture.allOf()
+                : declare(id, definition));
   }
 
   /** Stores the options first, since the nodes open the store as soon as they see its entry. */
@@ -65,13 +63,12 @@ record StoreDefinitionHandler(
     return storeOptions(id, definition)
         .thenCompose(
             stored -> context.catalog().declare(id, spec.withValues(values), generation -> {}))
-        .thenCompose(
-            refusal -> {
-              if (refusal.isPresent()) {
-                throw new RefusedException(refusal.get());
-              }
-              return context.catalog().activate(id);
-            });
+        .thenCompose(refusal -> {
+          if (refusal.isPresent()) {
+            throw new RefusedException(refusal.get());
+          }
+          return context.catalog().activate(id);
+        });
   }
 
   /** Accepts the equal options of an earlier attempt. Others may belong to the application. */
@@ -80,15 +77,14 @@ record StoreDefinitionHandler(
     return value
         .compareAndSet(0, definition.options())
         .thenCompose(attempted -> value.read())
-        .thenAccept(
-            found -> {
-              if (found.filter(its -> Arrays.equals(its.value(), definition.options())).isEmpty()) {
-                throw new RefusedException(
-                    "the cluster has other options for "
-                        + id
-                        + " than the archive; let the application open the store, and restore"
-                        + " again");
-              }
-            });
+        .thenAccept(found -> {
+          if (found.filter(its -> Arrays.equals(its.value(), definition.options())).isEmpty()) {
+            throw new RefusedException(
+                "the cluster has other options for "
+                    + id
+                    + " than the archive; let the application open the store, and restore"
+                    + " again");
+          }
+        });
   }
 }

@@ -120,11 +120,10 @@ final class StoreMaintainer {
   /** Any thread: closes a dropped store, and completes when no attempt can create its files. */
   CompletableFuture<Void> drop(ComponentId id) {
     return scope
-        .call(
-            () ->
-                Optional.ofNullable(closed.remove(id))
-                    .map(its -> its.attempt.handle((done, logged) -> null))
-                    .orElse(CompletableFuture.completedFuture(null)))
+        .call(() ->
+            Optional.ofNullable(closed.remove(id))
+                .map(its -> its.attempt.handle((done, logged) -> null))
+                .orElse(CompletableFuture.completedFuture(null)))
         .thenCompose(idle -> onDisk(() -> claims.endMaintenance(id)))
         .thenCompose(released -> released);
   }
@@ -152,12 +151,11 @@ final class StoreMaintainer {
       CompletableFuture<Void> paused = new CompletableFuture<>();
       scope.finishAfter(GRACE_NANOS, () -> paused.complete(null));
       CompletableFuture<ClusterSurvey> later = paused.thenCompose(done -> members);
-      due.forEach(
-          each ->
-              each.attempt =
-                  later
-                      .thenComposeAsync(survey -> attempt(each, survey), scope)
-                      .handleAsync((done, failure) -> ended(each, failure), scope));
+      due.forEach(each ->
+          each.attempt =
+              later
+                  .thenComposeAsync(survey -> attempt(each, survey), scope)
+                  .handleAsync((done, failure) -> ended(each, failure), scope));
     }
   }
 
@@ -301,11 +299,10 @@ final class StoreMaintainer {
         List.copyOf(providers.keySet()),
         components.maintained(),
         isMember && catalog.revision() == 0 ? List.of(ComponentKinds.CLUSTER) : awaited,
-        select(
-            each ->
-                each.store.isEmpty()
-                    && each.isOlderThan(RETIRED_NANOS)
-                    && catalog.entries().get(each.id).holders().contains(self)),
+        select(each ->
+            each.store.isEmpty()
+                && each.isOlderThan(RETIRED_NANOS)
+                && catalog.entries().get(each.id).holders().contains(self)),
         select(each -> each.empty));
   }
 

@@ -98,10 +98,9 @@ final class CoordinationOperations implements Operable {
       case "holder" ->
           owners
               .get(arguments.text("lock"))
-              .thenApply(
-                  found ->
-                      Report.of("lock", arguments.text("lock"))
-                          .with("holder", found.map(Versioned::value)));
+              .thenApply(found ->
+                  Report.of("lock", arguments.text("lock"))
+                      .with("holder", found.map(Versioned::value)));
       case "release" -> release(arguments, RELEASE_ATTEMPTS);
       case "begin-restore" -> beginRestore(arguments.flag("whole"));
       case "end-restore" -> all.delete(RESTORING).thenApply(done -> Report.EMPTY);
@@ -133,10 +132,9 @@ final class CoordinationOperations implements Operable {
       ConsistentStore<String, V> store, Function<List<Scan.Item<String, V>>, List<Report>> rows) {
     return store
         .scanAll(MAX_ROWS, Read.LINEARIZABLE)
-        .thenApply(
-            scan ->
-                Report.of("rows", rows.apply(scan.items()))
-                    .with("more", scan.items().size() == MAX_ROWS));
+        .thenApply(scan ->
+            Report.of("rows", rows.apply(scan.items()))
+                .with("more", scan.items().size() == MAX_ROWS));
   }
 
   private Report lock(Scan.Item<String, String> item) {
@@ -154,29 +152,25 @@ final class CoordinationOperations implements Operable {
     String holder = arguments.text("holder");
     return owners
         .get(key)
-        .thenCompose(
-            found -> {
-              if (!found.map(Versioned::value).equals(Optional.of(holder))) {
-                throw new RefusedException(
-                    Text.quote(holder) + " no longer holds " + Text.quote(key));
-              } else if (attempts == 0) {
-                throw new RefusedException("the holder renews the lock too often; try again");
-              }
-              String mark = "released by " + arguments.text("operator");
-              return owners
-                  .timeLeft(key)
-                  .thenApply(left -> left.orElse(Duration.ZERO).plusMillis(1))
-                  .thenCompose(
-                      left ->
-                          owners
-                              .compareAndSet(key, found.get().version(), mark, left)
-                              .thenCompose(
-                                  written ->
-                                      written.isPresent()
-                                          ? CompletableFuture.completedFuture(
-                                              Report.of("freeInMillis", left.toMillis()))
-                                          : release(arguments, attempts - 1)));
-            });
+        .thenCompose(found -> {
+          if (!found.map(Versioned::value).equals(Optional.of(holder))) {
+            throw new RefusedException(Text.quote(holder) + " no longer holds " + Text.quote(key));
+          } else if (attempts == 0) {
+            throw new RefusedException("the holder renews the lock too often; try again");
+          }
+          String mark = "released by " + arguments.text("operator");
+          return owners
+              .timeLeft(key)
+              .thenApply(left -> left.orElse(Duration.ZERO).plusMillis(1))
+              .thenCompose(left ->
+                  owners
+                      .compareAndSet(key, found.get().version(), mark, left)
+                      .thenCompose(written ->
+                          written.isPresent()
+                              ? CompletableFuture.completedFuture(
+                                  Report.of("freeInMillis", left.toMillis()))
+                              : release(arguments, attempts - 1)));
+        });
   }
 
   /** See {@link DailyHistory}. */
@@ -185,11 +179,10 @@ final class CoordinationOperations implements Operable {
     items.forEach(item -> all.put(item.key(), item.value()));
     return items.stream()
         .filter(item -> !item.key().contains("/"))
-        .map(
-            item ->
-                Report.of("job", item.key())
-                    .with("lastRun", item.value())
-                    .with("neverRan", item.value().equals(all.get(item.key() + DailyHistory.NEW))))
+        .map(item ->
+            Report.of("job", item.key())
+                .with("lastRun", item.value())
+                .with("neverRan", item.value().equals(all.get(item.key() + DailyHistory.NEW))))
         .toList();
   }
 

@@ -44,31 +44,28 @@ final class DailyHistory {
    */
   CompletableFuture<Optional<LocalDateTime>> last(LocalDateTime due) {
     return storedInstant(due)
-        .thenCompose(
-            found ->
-                found.equals(Optional.of(instantOf(due)))
-                    ? CompletableFuture.completedFuture(Optional.of(due))
-                    : last());
+        .thenCompose(found ->
+            found.equals(Optional.of(instantOf(due)))
+                ? CompletableFuture.completedFuture(Optional.of(due))
+                : last());
   }
 
   private CompletableFuture<Optional<LocalDateTime>> last() {
     return store
         .get(name)
-        .thenCompose(
-            found ->
-                found.isPresent()
-                    ? inOwnZone(LocalDateTime.parse(found.get().value()))
-                    : CompletableFuture.completedFuture(Optional.<LocalDateTime>empty()));
+        .thenCompose(found ->
+            found.isPresent()
+                ? inOwnZone(LocalDateTime.parse(found.get().value()))
+                : CompletableFuture.completedFuture(Optional.<LocalDateTime>empty()));
   }
 
   private CompletableFuture<Optional<LocalDateTime>> inOwnZone(LocalDateTime run) {
     return storedInstant(run)
-        .thenApply(
-            found ->
-                found
-                    .filter(instant -> !instant.equals(instantOf(run)))
-                    .map(instant -> LocalDateTime.ofInstant(instant, zone))
-                    .or(() -> Optional.of(run)));
+        .thenApply(found ->
+            found
+                .filter(instant -> !instant.equals(instantOf(run)))
+                .map(instant -> LocalDateTime.ofInstant(instant, zone))
+                .or(() -> Optional.of(run)));
   }
 
   private CompletableFuture<Optional<Instant>> storedInstant(LocalDateTime run) {

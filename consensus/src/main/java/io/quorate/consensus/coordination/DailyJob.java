@@ -142,14 +142,13 @@ final class DailyJob implements Registration {
   CompletableFuture<Void> stop() {
     scope.close();
     CompletableFuture<Void> ended = stopped.copy();
-    scope.execute(
-        () -> {
-          if (running == null) {
-            stopped.complete(null);
-          } else {
-            later(CLOSE_TIMEOUT, () -> stopWaiting(ended));
-          }
-        });
+    scope.execute(() -> {
+      if (running == null) {
+        stopped.complete(null);
+      } else {
+        later(CLOSE_TIMEOUT, () -> stopWaiting(ended));
+      }
+    });
     return ended;
   }
 

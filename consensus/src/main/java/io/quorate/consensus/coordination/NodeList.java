@@ -269,17 +269,16 @@ public final class NodeList implements AutoCloseable {
   /** The list as this node knows it, with the reason why a component does not follow yet. */
   CompletableFuture<Report> report() {
     return NodeListState.read(store, Read.LOCAL)
-        .thenApply(
-            list -> {
-              ComponentDetail detail =
-                  new ComponentDetail.Membership(
-                      list.isChanging(),
-                      list.get(PROBLEM).problem(),
-                      List.copyOf(list.followed().components()));
-              return Report.from(
-                  StatusReportCodec.encode(
-                      ComponentStatus.of(list.wanted().nodes(), detail).withGroup(groupName)));
-            });
+        .thenApply(list -> {
+          ComponentDetail detail =
+              new ComponentDetail.Membership(
+                  list.isChanging(),
+                  list.get(PROBLEM).problem(),
+                  List.copyOf(list.followed().components()));
+          return Report.from(
+              StatusReportCodec.encode(
+                  ComponentStatus.of(list.wanted().nodes(), detail).withGroup(groupName)));
+        });
   }
 
   /**
@@ -408,11 +407,10 @@ public final class NodeList implements AutoCloseable {
             listed -> ALL,
             catalog.map(any -> new CatalogStore(remote.view("", Codec.BYTES, Codec.BYTES))));
     CompletableFuture<Void> changed = outside.change(edit, timeout);
-    changed.whenComplete(
-        (done, failure) -> {
-          outside.close();
-          remote.close();
-        });
+    changed.whenComplete((done, failure) -> {
+      outside.close();
+      remote.close();
+    });
     return changed;
   }
 
@@ -430,23 +428,22 @@ public final class NodeList implements AutoCloseable {
   CompletableFuture<Versioned<NodeListVersion>> listing(long deadlineNanos) {
     return store
         .get(LIST)
-        .thenCompose(
-            found -> {
-              if (found.isPresent()) {
-                return CompletableFuture.completedFuture(found.get());
-              }
-              if (scope.nowNanos() - deadlineNanos > 0) {
-                throw new RefusedException("the leader did not create the node list in time");
-              }
-              return store
-                  .transaction()
-                  .evenIfFull()
-                  .ifAbsent(REQUEST)
-                  .put(REQUEST, NodeListVersion.of(0, List.of()))
-                  .commit()
-                  .thenCompose(done -> pause())
-                  .thenCompose(done -> listing(deadlineNanos));
-            });
+        .thenCompose(found -> {
+          if (found.isPresent()) {
+            return CompletableFuture.completedFuture(found.get());
+          }
+          if (scope.nowNanos() - deadlineNanos > 0) {
+            throw new RefusedException("the leader did not create the node list in time");
+          }
+          return store
+              .transaction()
+              .evenIfFull()
+              .ifAbsent(REQUEST)
+              .put(REQUEST, NodeListVersion.of(0, List.of()))
+              .commit()
+              .thenCompose(done -> pause())
+              .thenCompose(done -> listing(deadlineNanos));
+        });
   }
 
   private CompletableFuture<Void> pause() {

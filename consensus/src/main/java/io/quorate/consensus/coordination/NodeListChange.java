@@ -93,18 +93,15 @@ final class NodeListChange {
 
   CompletableFuture<Void> run() {
     repeat(() -> list.listing(deadlineNanos))
-        .thenCompose(
-            found ->
-                check(found.value().nodes())
-                    .thenCompose(runs -> checkDeparture(found.value().nodes())))
+        .thenCompose(found ->
+            check(found.value().nodes()).thenCompose(runs -> checkDeparture(found.value().nodes())))
         .thenCompose(checked -> repeat(this::write))
         .whenComplete((number, failure) -> written |= failure == null && number.isPresent())
-        .thenCompose(
-            number ->
-                number.isPresent()
-                    ? repeat(() -> requireFollowed(number.get()))
-                    : CompletableFuture.failedFuture(
-                        new RefusedException("the last node cannot be removed")))
+        .thenCompose(number ->
+            number.isPresent()
+                ? repeat(() -> requireFollowed(number.get()))
+                : CompletableFuture.failedFuture(
+                    new RefusedException("the last node cannot be removed")))
         .thenCompose(followed -> repeat(this::requireRunning))
         .thenCompose(runs -> repeat(this::requireJoined))
         .thenCompose(joined -> requireReceipts())
@@ -137,18 +134,17 @@ final class NodeListChange {
     }
     NodeId node = joining.get(0);
     return repeat(() -> observer.probe(node, List.of(groupName)))
-        .exceptionally(
-            failure -> {
-              throw new RefusedException(
-                  "node "
-                      + node
-                      + " has not opened its coordination within "
-                      + timeout
-                      + ", so the nodes have not changed: "
-                      + FailureInspector.cause(failure).getMessage()
-                      + ". If it runs, name a member among its peers, or give its address",
-                  failure);
-            });
+        .exceptionally(failure -> {
+          throw new RefusedException(
+              "node "
+                  + node
+                  + " has not opened its coordination within "
+                  + timeout
+                  + ", so the nodes have not changed: "
+                  + FailureInspector.cause(failure).getMessage()
+                  + ". If it runs, name a member among its peers, or give its address",
+              failure);
+        });
   }
 
   /** Waits briefly, since nodes that have just started are still opening their components. */
@@ -171,44 +167,39 @@ final class NodeListChange {
     return departure.isEmpty()
         ? CompletableFuture.allOf()
         : repeat(departure.get()::missed)
-            .thenAccept(
-                missed -> {
-                  if (missed.isPresent()) {
-                    throw missed.get();
-                  }
-                });
+            .thenAccept(missed -> {
+              if (missed.isPresent()) {
+                throw missed.get();
+              }
+            });
   }
 
   /** Returns the number of a list with the change; empty if no node would be left. */
   private CompletableFuture<Optional<Long>> write() {
     return list.listing(deadlineNanos)
-        .thenCompose(
-            found -> {
-              NodeListVersion now = found.value();
-              SortedSet<NodeId> next = edit.applyTo(now.nodes());
-              if (next.isEmpty()) {
-                return CompletableFuture.completedFuture(Optional.empty());
-              }
-              return needsNewList(now, next)
-                  .thenCompose(
-                      needed ->
-                          needed
-                              ? write(found, next)
-                              : CompletableFuture.completedFuture(Optional.of(now.number())));
-            });
+        .thenCompose(found -> {
+          NodeListVersion now = found.value();
+          SortedSet<NodeId> next = edit.applyTo(now.nodes());
+          if (next.isEmpty()) {
+            return CompletableFuture.completedFuture(Optional.empty());
+          }
+          return needsNewList(now, next)
+              .thenCompose(needed ->
+                  needed
+                      ? write(found, next)
+                      : CompletableFuture.completedFuture(Optional.of(now.number())));
+        });
   }
 
   private CompletableFuture<Optional<Long>> write(
       Versioned<NodeListVersion> found, SortedSet<NodeId> next) {
     return list.replace(found, next)
-        .whenComplete(
-            (held, failure) ->
-                written |= failure != null && !OperationException.hadNoEffect(failure))
-        .thenCompose(
-            replaced ->
-                replaced
-                    ? CompletableFuture.completedFuture(Optional.of(found.value().number() + 1))
-                    : write());
+        .whenComplete((held, failure) ->
+            written |= failure != null && !OperationException.hadNoEffect(failure))
+        .thenCompose(replaced ->
+            replaced
+                ? CompletableFuture.completedFuture(Optional.of(found.value().number() + 1))
+                : write());
   }
 
   /** Only a new list makes the leader look for components that it has not registered. */
@@ -218,13 +209,12 @@ final class NodeListChange {
     }
     return store
         .get(FOLLOWED)
-        .thenApply(
-            found ->
-                found
-                    .map(Versioned::value)
-                    .filter(followed -> followed.number() == now.number())
-                    .filter(followed -> !followed.covers(now.number(), list.componentNames()))
-                    .isPresent());
+        .thenApply(found ->
+            found
+                .map(Versioned::value)
+                .filter(followed -> followed.number() == now.number())
+                .filter(followed -> !followed.covers(now.number(), list.componentNames()))
+                .isPresent());
   }
 
   /** Fails with the reason unless all components use the list with {@code number}. */
@@ -232,24 +222,22 @@ final class NodeListChange {
     Set<String> names = list.componentNames();
     return store
         .get(FOLLOWED)
-        .thenCompose(
-            found -> {
-              NodeListVersion followed =
-                  found.map(Versioned::value).orElse(NodeListVersion.of(0, List.of()));
-              if (followed.covers(number, names)) {
-                return CompletableFuture.completedFuture(null);
-              }
-              return store
-                  .get(PROBLEM)
-                  .thenAccept(
-                      problem -> {
-                        throw new RefusedException(
-                            problem
-                                .filter(last -> last.value().number() >= number)
-                                .map(last -> last.value().problem())
-                                .orElseGet(() -> delayOf(followed, number, names)));
-                      });
-            });
+        .thenCompose(found -> {
+          NodeListVersion followed =
+              found.map(Versioned::value).orElse(NodeListVersion.of(0, List.of()));
+          if (followed.covers(number, names)) {
+            return CompletableFuture.completedFuture(null);
+          }
+          return store
+              .get(PROBLEM)
+              .thenAccept(problem -> {
+                throw new RefusedException(
+                    problem
+                        .filter(last -> last.value().number() >= number)
+                        .map(last -> last.value().problem())
+                        .orElseGet(() -> delayOf(followed, number, names)));
+              });
+        });
   }
 
   /** A new node that has died meanwhile does not vote, so the caller must not rely on it. */
@@ -259,14 +247,13 @@ final class NodeListChange {
     }
     return observer
         .probe(joining.get(0), List.of(groupName))
-        .handle(
-            (answer, failure) -> {
-              if (failure != null) {
-                throw new RefusedException(
-                    "node " + joining.get(0) + " is listed, but does not answer", failure);
-              }
-              return null;
-            });
+        .handle((answer, failure) -> {
+          if (failure != null) {
+            throw new RefusedException(
+                "node " + joining.get(0) + " is listed, but does not answer", failure);
+          }
+          return null;
+        });
   }
 
   /**
@@ -276,12 +263,11 @@ final class NodeListChange {
   private CompletableFuture<Void> requireJoined() {
     return observer
         .survey(catalog.isPresent() ? joining : List.of(), ComponentKinds.CLUSTER.kind())
-        .thenAccept(
-            survey -> {
-              if (!survey.nodes().stream().allMatch(HealthEvaluator::hasJoined)) {
-                throw new RefusedException(joining + " has not stored the id of the cluster yet");
-              }
-            });
+        .thenAccept(survey -> {
+          if (!survey.nodes().stream().allMatch(HealthEvaluator::hasJoined)) {
+            throw new RefusedException(joining + " has not stored the id of the cluster yet");
+          }
+        });
   }
 
   private Void failed(Throwable cause) {

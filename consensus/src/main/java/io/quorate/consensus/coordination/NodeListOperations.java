@@ -42,11 +42,10 @@ record NodeListOperations(NodeList list, Transport transport, PeerAuthorizer rig
         };
     return changed
         .thenApply(done -> Report.EMPTY)
-        .exceptionallyCompose(
-            failure ->
-                FailureInspector.cause(failure) instanceof MissedHandoffException missed
-                        && arguments.flag("receipts")
-                    ? CompletableFuture.completedFuture(Report.of("missed", missed.getMessage()))
-                    : CompletableFuture.failedFuture(failure));
+        .exceptionallyCompose(failure ->
+            FailureInspector.cause(failure) instanceof MissedHandoffException missed
+                    && arguments.flag("receipts")
+                ? CompletableFuture.completedFuture(Report.of("missed", missed.getMessage()))
+                : CompletableFuture.failedFuture(failure));
   }
 }

@@ -50,13 +50,12 @@ final class NodeRemovalCheck {
   private CompletableFuture<ClusterSurvey> survey(Collection<NodeId> others) {
     return observer
         .survey(Stream.concat(leaving.stream(), others.stream()).toList())
-        .thenApply(
-            survey -> {
-              leaving.stream()
-                  .filter(node -> !survey.isUnreachable(node.value()))
-                  .forEach(reachable::add);
-              return survey;
-            });
+        .thenApply(survey -> {
+          leaving.stream()
+              .filter(node -> !survey.isUnreachable(node.value()))
+              .forEach(reachable::add);
+          return survey;
+        });
   }
 
   /** Is refused if a reachable node among {@code listed} could not hand off an entry. */
@@ -64,12 +63,10 @@ final class NodeRemovalCheck {
     List<NodeId> departing = leaving.stream().filter(listed::contains).toList();
     return catalog
         .closedMajority()
-        .thenCompose(
-            closed ->
-                closed.catalog().entries().isEmpty()
-                    ? CompletableFuture.allOf()
-                    : survey(staying)
-                        .thenAccept(survey -> requirePossible(departing, closed, survey)));
+        .thenCompose(closed ->
+            closed.catalog().entries().isEmpty()
+                ? CompletableFuture.allOf()
+                : survey(staying).thenAccept(survey -> requirePossible(departing, closed, survey)));
   }
 
   private void requirePossible(
@@ -91,28 +88,25 @@ final class NodeRemovalCheck {
   CompletableFuture<Optional<MissedHandoffException>> missed() {
     return catalog
         .read()
-        .thenCompose(
-            stored ->
-                stored.entries().isEmpty()
-                    ? CompletableFuture.completedFuture(Optional.empty())
-                    // The survey adds the leaving nodes that answer only now.
-                    : survey(List.of())
-                        .thenApply(
-                            survey ->
-                                reachable.stream()
-                                    .flatMap(node -> missed(node, stored).stream())
-                                    .findFirst()));
+        .thenCompose(stored ->
+            stored.entries().isEmpty()
+                ? CompletableFuture.completedFuture(Optional.empty())
+                // The survey adds the leaving nodes that answer only now.
+                : survey(List.of())
+                    .thenApply(survey ->
+                        reachable.stream()
+                            .flatMap(node -> missed(node, stored).stream())
+                            .findFirst()));
   }
 
   private static Optional<MissedHandoffException> missed(NodeId node, Catalog stored) {
     SortedMap<ComponentId, String> lost = new TreeMap<>();
     Optional.ofNullable(stored.members().get(node)).ifPresent(member -> lost.putAll(member.lost()));
     lost.keySet()
-        .removeIf(
-            id ->
-                stored.entries().containsKey(id)
-                    && !(stored.entries().get(id).holdsData()
-                        && stored.entries().get(id).holders().contains(node)));
+        .removeIf(id ->
+            stored.entries().containsKey(id)
+                && !(stored.entries().get(id).holdsData()
+                    && stored.entries().get(id).holders().contains(node)));
     return lost.isEmpty() ? Optional.empty() : Optional.of(new MissedHandoffException(node, lost));
   }
 }

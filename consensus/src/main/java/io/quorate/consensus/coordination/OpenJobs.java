@@ -27,12 +27,11 @@ final class OpenJobs {
       jobs.add(job);
     }
     job.stopped()
-        .whenComplete(
-            (done, failure) -> {
-              synchronized (jobs) {
-                jobs.remove(job);
-              }
-            });
+        .whenComplete((done, failure) -> {
+          synchronized (jobs) {
+            jobs.remove(job);
+          }
+        });
     return job.begin();
   }
 

@@ -138,11 +138,8 @@ final class RaftGroupComponent implements NodeList.Component {
     List<NodeId> learners =
         nodes.stream()
             .filter(node -> !present.contains(node))
-            .filter(
-                node ->
-                    initialMembers.contains(node)
-                        ? returned.contains(node)
-                        : known.containsKey(node))
+            .filter(node ->
+                initialMembers.contains(node) ? returned.contains(node) : known.containsKey(node))
             .toList();
     return new VoterRanking(initialMembers, known).improve(present, learners);
   }
@@ -162,11 +159,10 @@ final class RaftGroupComponent implements NodeList.Component {
     }
     List<NodeId> others = now.voters().stream().filter(node -> !node.equals(self)).toList();
     return atLeast(now.voters().size() / 2 + 1, others)
-        .thenCompose(
-            survives ->
-                survives
-                    ? CompletableFuture.completedFuture(false)
-                    : atLeast(initial.size() / 2 + 1, heirs))
+        .thenCompose(survives ->
+            survives
+                ? CompletableFuture.completedFuture(false)
+                : atLeast(initial.size() / 2 + 1, heirs))
         .thenCompose(resigns -> resigns ? set(heirs, now.members()) : CompletableFuture.allOf());
   }
 
@@ -205,23 +201,21 @@ final class RaftGroupComponent implements NodeList.Component {
     List<NodeId> others = ranked.stream().filter(node -> !present.contains(node)).toList();
     return observer
         .first(count, kept.stream().filter(node -> !absent.contains(node)).toList(), needed)
-        .thenCompose(
-            up -> {
-              List<NodeId> down =
-                  kept.stream()
-                      .filter(node -> !up.contains(node) && !absent.contains(node))
-                      .limit(count - up.size())
-                      .collect(Collectors.toCollection(ArrayList::new));
-              return observer
-                  .first(count - up.size() - down.size(), others, needed)
-                  .thenCompose(
-                      added -> {
-                        absent.stream()
-                            .limit(count - up.size() - down.size() - added.size())
-                            .forEach(down::add);
-                        return set(withMajority(up, added, down), nodes);
-                      });
-            });
+        .thenCompose(up -> {
+          List<NodeId> down =
+              kept.stream()
+                  .filter(node -> !up.contains(node) && !absent.contains(node))
+                  .limit(count - up.size())
+                  .collect(Collectors.toCollection(ArrayList::new));
+          return observer
+              .first(count - up.size() - down.size(), others, needed)
+              .thenCompose(added -> {
+                absent.stream()
+                    .limit(count - up.size() - down.size() - added.size())
+                    .forEach(down::add);
+                return set(withMajority(up, added, down), nodes);
+              });
+        });
   }
 
   /** The new voters. A group whose new voters have no majority could never be changed again. */
@@ -249,12 +243,10 @@ final class RaftGroupComponent implements NodeList.Component {
     learners.removeAll(newVoters);
     return group
         .setMembers(newVoters, learners, TIMEOUT)
-        .exceptionallyCompose(
-            failure ->
-                group
-                    .read(machine -> true, Read.LINEARIZABLE)
-                    .handle(
-                        (done, why) -> removed.getAndSet(FinalFailureClassifier.isHopeless(why)))
-                    .thenCompose(before -> CompletableFuture.failedFuture(failure)));
+        .exceptionallyCompose(failure ->
+            group
+                .read(machine -> true, Read.LINEARIZABLE)
+                .handle((done, why) -> removed.getAndSet(FinalFailureClassifier.isHopeless(why)))
+                .thenCompose(before -> CompletableFuture.failedFuture(failure)));
   }
 }

@@ -136,14 +136,13 @@ final class ReconcilerAttempt {
   private CompletableFuture<String> progress(NodeListReconciler.Converge action) {
     return observer
         .survey(action.nodes())
-        .thenApply(
-            survey ->
-                survey
-                    .components(
-                        part -> LegacyComponentLayout.nameOf(part.id()).equals(action.component()))
-                    .stream()
-                    .flatMap(parts -> HealthEvaluator.progress(survey, parts.get(0).id()).stream())
-                    .toList())
+        .thenApply(survey ->
+            survey
+                .components(
+                    part -> LegacyComponentLayout.nameOf(part.id()).equals(action.component()))
+                .stream()
+                .flatMap(parts -> HealthEvaluator.progress(survey, parts.get(0).id()).stream())
+                .toList())
         .thenApply(behind -> behind.isEmpty() ? "" : " (" + PhraseFormatter.names(behind) + ")");
   }
 
@@ -160,18 +159,15 @@ final class ReconcilerAttempt {
         .orElse(
             CompletableFuture.completedFuture(
                 new ClosedMajorityCheck(Catalog.EMPTY, new TreeMap<>())))
-        .thenCompose(
-            closed ->
-                observe(!closed.catalog().entries().isEmpty())
-                    .thenApply(seen -> plan(closed, seen)))
-        .thenCompose(
-            plan -> {
-              CompletableFuture<Void> steps = CompletableFuture.allOf();
-              for (NodeListReconciler.Action action : plan) {
-                steps = steps.thenCompose(done -> perform(action));
-              }
-              return steps;
-            });
+        .thenCompose(closed ->
+            observe(!closed.catalog().entries().isEmpty()).thenApply(seen -> plan(closed, seen)))
+        .thenCompose(plan -> {
+          CompletableFuture<Void> steps = CompletableFuture.allOf();
+          for (NodeListReconciler.Action action : plan) {
+            steps = steps.thenCompose(done -> perform(action));
+          }
+          return steps;
+        });
   }
 
   private List<NodeListReconciler.Action> plan(
@@ -185,26 +181,23 @@ final class ReconcilerAttempt {
   /** Records that components which were closed during a removal have rebuilt their replicas. */
   private CompletableFuture<Void> markRepaired(CatalogStore own) {
     return own.unrepaired()
-        .thenCompose(
-            all -> {
-              List<RemovalReceipt> moved =
-                  all.stream()
-                      .filter(
-                          each ->
-                              converged.contains(LegacyComponentLayout.nameOf(each.component())))
-                      .toList();
-              return moved.isEmpty()
-                  ? CompletableFuture.allOf()
-                  : observer
-                      .survey(list.wanted().nodes(), ComponentKinds.CLUSTER.kind())
-                      .thenCompose(
-                          survey ->
-                              FutureCombinators.each(
-                                  moved.stream()
-                                      .filter(each -> !survey.isRetired(each.component()))
-                                      .toList(),
-                                  own::markRepaired));
-            });
+        .thenCompose(all -> {
+          List<RemovalReceipt> moved =
+              all.stream()
+                  .filter(
+                      each -> converged.contains(LegacyComponentLayout.nameOf(each.component())))
+                  .toList();
+          return moved.isEmpty()
+              ? CompletableFuture.allOf()
+              : observer
+                  .survey(list.wanted().nodes(), ComponentKinds.CLUSTER.kind())
+                  .thenCompose(survey ->
+                      FutureCombinators.each(
+                          moved.stream()
+                              .filter(each -> !survey.isRetired(each.component()))
+                              .toList(),
+                          own::markRepaired));
+        });
   }
 
   private CompletableFuture<NodeListReconciler.Observations> observe(boolean needsReports) {
@@ -244,10 +237,9 @@ final class ReconcilerAttempt {
     }
     List<String> left =
         components.keySet().stream()
-            .filter(
-                name ->
-                    components.get(name) instanceof RaftGroupComponent some
-                        && some.isOutside(environment.self()))
+            .filter(name ->
+                components.get(name) instanceof RaftGroupComponent some
+                    && some.isOutside(environment.self()))
             .toList();
     left.stream()
         .filter(name -> !name.equals(NodeListReconciler.OWN) && elsewhere.containsKey(name))
@@ -264,10 +256,9 @@ final class ReconcilerAttempt {
       return scope.call(() -> driver.transfer(transfer.nodes()));
     } else if (action instanceof NodeListReconciler.Certify certify) {
       return catalog
-          .map(
-              own ->
-                  CompletableFuture.allOf(
-                      own.prune(), FutureCombinators.each(certify.receipts(), own::recordIfAbsent)))
+          .map(own ->
+              CompletableFuture.allOf(
+                  own.prune(), FutureCombinators.each(certify.receipts(), own::recordIfAbsent)))
           .orElse(CompletableFuture.allOf());
     } else if (action instanceof NodeListReconciler.Write write) {
       return catalog
@@ -282,16 +273,15 @@ final class ReconcilerAttempt {
 
   private CompletableFuture<Void> confirm() {
     return NodeListState.read(store, Read.LINEARIZABLE)
-        .thenAccept(
-            now -> {
-              boolean same =
-                  now.version(NodeListVersion.LIST) == list.version(NodeListVersion.LIST)
-                      && now.version(NodeListVersion.FOLLOWED)
-                          == list.version(NodeListVersion.FOLLOWED);
-              if (!same || scope.isClosed() || !driver.mayContinue(this)) {
-                throw new RefusedException("the list or the leader has changed");
-              }
-            });
+        .thenAccept(now -> {
+          boolean same =
+              now.version(NodeListVersion.LIST) == list.version(NodeListVersion.LIST)
+                  && now.version(NodeListVersion.FOLLOWED)
+                      == list.version(NodeListVersion.FOLLOWED);
+          if (!same || scope.isClosed() || !driver.mayContinue(this)) {
+            throw new RefusedException("the list or the leader has changed");
+          }
+        });
   }
 
   private CompletableFuture<Void> converge(NodeListReconciler.Converge action) {
@@ -302,21 +292,19 @@ final class ReconcilerAttempt {
             ready -> components.get(action.component()).use(action.nodes()),
             CallbackRoutes.of(environment).steps())
         .thenCompose(used -> Objects.requireNonNull(used, "use returned null"))
-        .handle(
-            (done, failure) -> {
-              current = null;
-              if (FinalFailureClassifier.isFinal(failure)
-                  && groups(components).anyMatch(RaftGroupComponent::isClosed)) {
-                // The node is closing, and the next leader continues.
-                return CompletableFuture.<Void>failedFuture(failure);
-              }
-              return failure == null
-                  ? CompletableFuture.allOf()
-                  : progress(action)
-                      .thenCompose(
-                          nodes ->
-                              fail(action.component(), FailureInspector.reason(failure) + nodes));
-            })
+        .handle((done, failure) -> {
+          current = null;
+          if (FinalFailureClassifier.isFinal(failure)
+              && groups(components).anyMatch(RaftGroupComponent::isClosed)) {
+            // The node is closing, and the next leader continues.
+            return CompletableFuture.<Void>failedFuture(failure);
+          }
+          return failure == null
+              ? CompletableFuture.allOf()
+              : progress(action)
+                  .thenCompose(
+                      nodes -> fail(action.component(), FailureInspector.reason(failure) + nodes));
+        })
         .thenCompose(next -> next);
   }
 
@@ -330,18 +318,16 @@ final class ReconcilerAttempt {
     }
     return driver
         .firstWorking(1, leaving)
-        .thenCompose(
-            old ->
-                driver
-                    .firstWorking(old.isEmpty() ? 0 : successors.size(), successors)
-                    .thenAccept(
-                        up -> {
-                          successors.removeAll(up);
-                          if (!old.isEmpty() && !successors.isEmpty()) {
-                            throw new RefusedException(
-                                old.get(0) + " stays until " + successors + " runs or is removed");
-                          }
-                        }));
+        .thenCompose(old ->
+            driver
+                .firstWorking(old.isEmpty() ? 0 : successors.size(), successors)
+                .thenAccept(up -> {
+                  successors.removeAll(up);
+                  if (!old.isEmpty() && !successors.isEmpty()) {
+                    throw new RefusedException(
+                        old.get(0) + " stays until " + successors + " runs or is removed");
+                  }
+                }));
   }
 
   /** Stores and logs the reason if it is new, and fails. */

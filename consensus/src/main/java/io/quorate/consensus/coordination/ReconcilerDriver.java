@@ -126,13 +126,12 @@ final class ReconcilerDriver {
     CompletableFuture<Void> changed =
         NodeListState.read(store, Read.LOCAL)
             .thenApply(list -> list.get(NodeListVersion.INITIAL_MEMBERS).nodes())
-            .thenCompose(
-                initialMembers ->
-                    FutureCombinators.each(
-                        groups(listComponents.all())
-                            .filter(any -> !initialMembers.contains(self))
-                            .toList(),
-                        some -> some.resign(self, initialMembers)));
+            .thenCompose(initialMembers ->
+                FutureCombinators.each(
+                    groups(listComponents.all())
+                        .filter(any -> !initialMembers.contains(self))
+                        .toList(),
+                    some -> some.resign(self, initialMembers)));
     inBackground(changed.whenComplete((resigned, failure) -> done.complete(null)));
     scope.finishAfter(RESIGN_NANOS, () -> done.complete(null));
     return done;
@@ -222,11 +221,10 @@ final class ReconcilerDriver {
     Map<String, Component> due = listComponents.all();
     if (list.followed().covers(wanted.number(), due.keySet())) {
       due.values()
-          .removeIf(
-              each ->
-                  !(probed
-                      && each instanceof RaftGroupComponent some
-                      && some.lacksVoters(wanted.nodes())));
+          .removeIf(each ->
+              !(probed
+                  && each instanceof RaftGroupComponent some
+                  && some.lacksVoters(wanted.nodes())));
     }
     if (!due.isEmpty()) {
       begin(new ReconcilerAttempt(this, context, list, due));
@@ -236,12 +234,11 @@ final class ReconcilerDriver {
   private void probe(NodeListState list) {
     groups(listComponents.all()).forEach(some -> some.probeVoters(list.wanted().nodes()));
     observer.retain(eviction.isPresent() ? list.all() : list.leaving());
-    eviction.ifPresent(
-        settings ->
-            inBackground(
-                observer
-                    .survey(list.wanted().nodes(), "node")
-                    .thenCompose(seen -> evictOne(list, settings))));
+    eviction.ifPresent(settings ->
+        inBackground(
+            observer
+                .survey(list.wanted().nodes(), "node")
+                .thenCompose(seen -> evictOne(list, settings))));
   }
 
   private CompletableFuture<Void> evictOne(NodeListState list, Eviction settings) {
@@ -339,15 +336,13 @@ final class ReconcilerDriver {
     // The successor may be unable to lead too, so the voters take turns.
     Collections.rotate(heirs, transfers++);
     return firstWorking(1, heirs)
-        .thenCompose(
-            heir ->
-                heir.isEmpty()
-                    ? CompletableFuture.allOf()
-                    : group
-                        .transferLeadership(heir.get(0))
-                        .thenRun(
-                            () -> {
-                              throw new RefusedException("the next leader continues the change");
-                            }));
+        .thenCompose(heir ->
+            heir.isEmpty()
+                ? CompletableFuture.allOf()
+                : group
+                    .transferLeadership(heir.get(0))
+                    .thenRun(() -> {
+                      throw new RefusedException("the next leader continues the change");
+                    }));
   }
 }

@@ -108,12 +108,11 @@ final class SharedLimitDriver {
 
   /** Makes {@code permits} the limit that this process announces. */
   void name(long permits) {
-    scope.execute(
-        () -> {
-          core.name(permits);
-          limit = permits;
-          requestRound();
-        });
+    scope.execute(() -> {
+      core.name(permits);
+      limit = permits;
+      requestRound();
+    });
   }
 
   boolean tryAcquire(long permits) {
@@ -135,25 +134,23 @@ final class SharedLimitDriver {
       long permits, long timeoutNanos, BooleanSupplier callerClosed) {
     Waiting caller = new Waiting(permits, new ReplyFuture<>(environment), callerClosed);
     demand.asked(permits);
-    scope.execute(
-        () -> {
-          waiting.put(caller, scope.schedule(timeoutNanos, () -> expire(caller)));
-          serve();
-          if (!waiting.isEmpty()) {
-            requestRound();
-          }
-        });
+    scope.execute(() -> {
+      waiting.put(caller, scope.schedule(timeoutNanos, () -> expire(caller)));
+      serve();
+      if (!waiting.isEmpty()) {
+        requestRound();
+      }
+    });
     return caller.granted();
   }
 
   /** Refuses the waiting callers whose {@link SharedLimit} has been closed. */
   void refuseClosedCallers() {
-    scope.execute(
-        () ->
-            waiting.keySet().stream()
-                .filter(caller -> caller.closed().getAsBoolean())
-                .toList()
-                .forEach(this::expire));
+    scope.execute(() ->
+        waiting.keySet().stream()
+            .filter(caller -> caller.closed().getAsBoolean())
+            .toList()
+            .forEach(this::expire));
   }
 
   private boolean take(long permits, long kept) {
@@ -269,11 +266,10 @@ final class SharedLimitDriver {
   private CompletableFuture<LimitUsage> read(Read mode) {
     return store
         .scanAll(USUAL_KEYS, mode)
-        .thenCompose(
-            scan ->
-                scan.items().size() < USUAL_KEYS
-                    ? CompletableFuture.completedFuture(scan)
-                    : store.scanAll(Integer.MAX_VALUE, mode))
+        .thenCompose(scan ->
+            scan.items().size() < USUAL_KEYS
+                ? CompletableFuture.completedFuture(scan)
+                : store.scanAll(Integer.MAX_VALUE, mode))
         .thenApply(scan -> new LimitUsage(scan, process));
   }
 
@@ -358,14 +354,13 @@ final class SharedLimitDriver {
   /** Refuses all callers; completes when the unused permits are free, or after a short wait. */
   CompletableFuture<Void> end() {
     scope.close();
-    scope.execute(
-        () -> {
-          serve();
-          // A round in progress changes the number of permits to return, and releases them itself.
-          if (phase == Phase.RESTING) {
-            release();
-          }
-        });
+    scope.execute(() -> {
+      serve();
+      // A round in progress changes the number of permits to return, and releases them itself.
+      if (phase == Phase.RESTING) {
+        release();
+      }
+    });
     return LeaseHandoffWait.limit(environment, released);
   }
 

@@ -95,13 +95,12 @@ final class GroupCandidacy implements Candidacy {
       return CompletableFuture.failedFuture(new RefusedException(self + " is not the leader"));
     }
     return node.read(nothing -> token(), Read.LINEARIZABLE)
-        .thenApply(
-            after -> {
-              if (!after.equals(before)) {
-                throw new RefusedException(self + " is no longer the leader");
-              }
-              return before.getAsLong();
-            });
+        .thenApply(after -> {
+          if (!after.equals(before)) {
+            throw new RefusedException(self + " is no longer the leader");
+          }
+          return before.getAsLong();
+        });
   }
 
   @Override

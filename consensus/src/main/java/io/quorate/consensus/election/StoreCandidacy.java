@@ -194,14 +194,13 @@ final class StoreCandidacy implements Candidacy {
     }
     return store
         .get(key)
-        .thenApply(
-            found -> {
-              boolean mine = found.isPresent() && found.get().value().equals(self.value());
-              if (!mine || !token().equals(before)) {
-                throw new RefusedException(self + " is no longer the leader");
-              }
-              return before.getAsLong();
-            });
+        .thenApply(found -> {
+          boolean mine = found.isPresent() && found.get().value().equals(self.value());
+          if (!mine || !token().equals(before)) {
+            throw new RefusedException(self + " is no longer the leader");
+          }
+          return before.getAsLong();
+        });
   }
 
   @Override

@@ -102,14 +102,13 @@ final class AgreedLayout implements Registration {
     return agreed
         .read()
         .thenApply(present -> present.map(version -> ShardLayout.decode(version.value())))
-        .thenApply(
-            read -> {
-              boolean isOutdated = read.filter(found -> found.isAfter(known)).isPresent();
-              if (isOutdated) {
-                scope.execute(this::look);
-              }
-              return !isOutdated;
-            });
+        .thenApply(read -> {
+          boolean isOutdated = read.filter(found -> found.isAfter(known)).isPresent();
+          if (isOutdated) {
+            scope.execute(this::look);
+          }
+          return !isOutdated;
+        });
   }
 
   /** Completes with the first layout, however long that takes. */
@@ -229,34 +228,32 @@ final class AgreedLayout implements Registration {
   CompletableFuture<Void> form(ShardLayout layout, Duration timeout) {
     return agreed
         .compareAndSet(0, layout.encode())
-        .thenCompose(
-            written -> {
-              if (!written) {
-                throw formedBefore();
-              }
-              return until(
-                  timeout,
-                  () ->
-                      newest != null && !newest.forming()
-                          ? CompletableFuture.completedFuture(null)
-                          : notYet("a shard has no leader; have all nodes opened the store?"));
-            });
+        .thenCompose(written -> {
+          if (!written) {
+            throw formedBefore();
+          }
+          return until(
+              timeout,
+              () ->
+                  newest != null && !newest.forming()
+                      ? CompletableFuture.completedFuture(null)
+                      : notYet("a shard has no leader; have all nodes opened the store?"));
+        });
   }
 
   /** Fails with the reason why a store with data must not be formed. */
   CompletableFuture<Void> refuseToForm() {
     return agreed
         .read()
-        .thenAccept(
-            present -> {
-              throw present.isPresent()
-                  ? formedBefore()
-                  : new RefusedException(
-                      "store "
-                          + name
-                          + " has shards on this node, but its layout is lost: restore the item"
-                          + " from a backup, or delete the shards on all nodes");
-            });
+        .thenAccept(present -> {
+          throw present.isPresent()
+              ? formedBefore()
+              : new RefusedException(
+                  "store "
+                      + name
+                      + " has shards on this node, but its layout is lost: restore the item"
+                      + " from a backup, or delete the shards on all nodes");
+        });
   }
 
   private RefusedException formedBefore() {
@@ -267,13 +264,12 @@ final class AgreedLayout implements Registration {
   CompletableFuture<Void> formed() {
     return agreed
         .read()
-        .thenCompose(
-            present -> {
-              ShardLayout now = ShardLayout.decode(present.orElseThrow().value());
-              return now.forming()
-                  ? agreed.compareAndSet(present.get().version(), now.formed().encode())
-                  : CompletableFuture.completedFuture(true);
-            })
+        .thenCompose(present -> {
+          ShardLayout now = ShardLayout.decode(present.orElseThrow().value());
+          return now.forming()
+              ? agreed.compareAndSet(present.get().version(), now.formed().encode())
+              : CompletableFuture.completedFuture(true);
+        })
         .thenApply(done -> null);
   }
 
@@ -297,36 +293,34 @@ final class AgreedLayout implements Registration {
     ShardLayout known = newest;
     return agreed
         .read()
-        .thenCompose(
-            present -> {
-              ShardLayout read =
-                  ShardLayout.decode(
-                      present.orElseThrow(() -> new RefusedException(notFormed())).value());
-              if (known != null && known.hasShardsOf(read) && known.isAfter(read)) {
-                scope.execute(this::look);
-                throw new RefusedException(
-                    "the layout of store "
-                        + name
-                        + " has gone back from number "
-                        + known.number()
-                        + " to "
-                        + read.number()
-                        + ": try again once a node with shards has restored it, or reopen the store"
-                        + " if it was formed again");
-              }
-              if (read.forming()) {
-                throw new RefusedException("store " + name + " is still being formed");
-              }
-              ShardLayout changed = change.apply(read);
-              return agreed
-                  .compareAndSet(present.get().version(), changed.encode())
-                  .thenCompose(
-                      written ->
-                          written
-                              ? CompletableFuture.completedFuture(new Change(read, changed))
-                              // Another change came first; this one is made on top of it.
-                              : write(change));
-            });
+        .thenCompose(present -> {
+          ShardLayout read =
+              ShardLayout.decode(
+                  present.orElseThrow(() -> new RefusedException(notFormed())).value());
+          if (known != null && known.hasShardsOf(read) && known.isAfter(read)) {
+            scope.execute(this::look);
+            throw new RefusedException(
+                "the layout of store "
+                    + name
+                    + " has gone back from number "
+                    + known.number()
+                    + " to "
+                    + read.number()
+                    + ": try again once a node with shards has restored it, or reopen the store"
+                    + " if it was formed again");
+          }
+          if (read.forming()) {
+            throw new RefusedException("store " + name + " is still being formed");
+          }
+          ShardLayout changed = change.apply(read);
+          return agreed
+              .compareAndSet(present.get().version(), changed.encode())
+              .thenCompose(written ->
+                  written
+                      ? CompletableFuture.completedFuture(new Change(read, changed))
+                      // Another change came first; this one is made on top of it.
+                      : write(change));
+        });
   }
 
   /** Succeeds if the newest layout includes {@code change}, and all groups have its members. */
@@ -350,10 +344,9 @@ final class AgreedLayout implements Registration {
   /** Repeats {@code condition} for a few seconds until it succeeds, or fails as it did last. */
   CompletableFuture<Void> await(Supplier<CompletableFuture<Void>> condition) {
     return until(TIMEOUT, condition)
-        .exceptionally(
-            failure -> {
-              throw new RefusedException(FailureInspector.cause(failure).getMessage());
-            });
+        .exceptionally(failure -> {
+          throw new RefusedException(FailureInspector.cause(failure).getMessage());
+        });
   }
 
   /** Repeats {@code condition} while it is refused; at the deadline, reports the last refusal. */
@@ -370,11 +363,10 @@ final class AgreedLayout implements Registration {
                     new IndeterminateException("not done within " + timeout + ": " + last.get())));
     StepRetryRule rule =
         StepRetryRule.pausing(POLL_NANOS, POLL_NANOS)
-            .after(
-                failure -> {
-                  last.set(failure.getMessage());
-                  return failure instanceof RefusedException && !done.isDone();
-                });
+            .after(failure -> {
+              last.set(failure.getMessage());
+              return failure instanceof RefusedException && !done.isDone();
+            });
     scope.then(
         scope.repeat(condition, rule),
         (held, failure) -> {

@@ -61,21 +61,20 @@ final class ContendedKeyQueue {
         .thenCompose(atOnce -> take(key, atOnce))
         .thenCompose(
             free -> free.isPresent() ? CompletableFuture.completedFuture(free) : take(key, TIMEOUT))
-        .handle(
-            (taken, failure) -> {
-              if (failure == null && taken.isPresent()) {
-                return hold(key, taken.get());
-              }
-              count(key, -1);
-              if (failure == null) {
-                throw new RefusedException(
-                    "transaction not committed: it has waited for "
-                        + TIMEOUT
-                        + " behind other transactions on one of its keys");
-              }
-              log.debug("transaction continues without a turn", failure);
-              return () -> {};
-            });
+        .handle((taken, failure) -> {
+          if (failure == null && taken.isPresent()) {
+            return hold(key, taken.get());
+          }
+          count(key, -1);
+          if (failure == null) {
+            throw new RefusedException(
+                "transaction not committed: it has waited for "
+                    + TIMEOUT
+                    + " behind other transactions on one of its keys");
+          }
+          log.debug("transaction continues without a turn", failure);
+          return () -> {};
+        });
   }
 
   private CompletableFuture<Optional<Kept>> take(byte[] key, Duration timeout) {

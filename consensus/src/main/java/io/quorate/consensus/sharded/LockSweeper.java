@@ -147,28 +147,25 @@ final class LockSweeper implements InternalKeyCodec {
     long timeoutNanos = TransactionLockResolver.TIMEOUT.toNanos();
     SortedMap<Long, List<byte[]>> suspects = new TreeMap<>();
     SortedMap<Long, Duration> ages = new TreeMap<>();
-    pending.forEach(
-        (key, entry) -> {
-          long ageNanos = nowNanos - entry.sinceNanos;
-          if (ShardKeyFormat.isTransaction(key)) {
-            if (entry.completed && ageNanos >= FORGET_NANOS) {
-              resolve(entry.version, () -> shards.get(shard).delete(key, entry.version));
-            } else if (!entry.completed && ageNanos >= timeoutNanos) {
-              resolve(
-                  entry.version,
-                  () ->
-                      locks.complete(shard, key).thenRunAsync(() -> entry.completed = true, scope));
-            }
-          } else if (ageNanos >= SUSPECT_NANOS) {
-            suspects
-                .computeIfAbsent(entry.version, version -> new ArrayList<>())
-                .add(ShardKeyFormat.key(key));
-            ages.putIfAbsent(entry.version, Duration.ofNanos(ageNanos));
-          }
-        });
-    suspects.forEach(
-        (version, keys) ->
-            resolve(version, () -> locks.resolve(shard, version, keys, ages.get(version))));
+    pending.forEach((key, entry) -> {
+      long ageNanos = nowNanos - entry.sinceNanos;
+      if (ShardKeyFormat.isTransaction(key)) {
+        if (entry.completed && ageNanos >= FORGET_NANOS) {
+          resolve(entry.version, () -> shards.get(shard).delete(key, entry.version));
+        } else if (!entry.completed && ageNanos >= timeoutNanos) {
+          resolve(
+              entry.version,
+              () -> locks.complete(shard, key).thenRunAsync(() -> entry.completed = true, scope));
+        }
+      } else if (ageNanos >= SUSPECT_NANOS) {
+        suspects
+            .computeIfAbsent(entry.version, version -> new ArrayList<>())
+            .add(ShardKeyFormat.key(key));
+        ages.putIfAbsent(entry.version, Duration.ofNanos(ageNanos));
+      }
+    });
+    suspects.forEach((version, keys) ->
+        resolve(version, () -> locks.resolve(shard, version, keys, ages.get(version))));
   }
 
   private void resolve(long version, Supplier<CompletableFuture<?>> step) {

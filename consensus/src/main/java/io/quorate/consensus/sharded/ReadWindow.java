@@ -73,14 +73,13 @@ final class ReadWindow {
               () -> result.isDone() ? CompletableFuture.failedFuture(SKIPPED) : step.apply(key),
               bytes)
           .thenApply(value -> test.test(key, value))
-          .whenComplete(
-              (passed, failure) -> {
-                if (failure != null) {
-                  result.completeExceptionally(FailureInspector.cause(failure));
-                } else if (!passed || left.decrementAndGet() == 0) {
-                  result.complete(passed);
-                }
-              });
+          .whenComplete((passed, failure) -> {
+            if (failure != null) {
+              result.completeExceptionally(FailureInspector.cause(failure));
+            } else if (!passed || left.decrementAndGet() == 0) {
+              result.complete(passed);
+            }
+          });
     }
     return keys.isEmpty() ? CompletableFuture.completedFuture(true) : result;
   }

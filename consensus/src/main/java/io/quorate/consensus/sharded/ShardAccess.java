@@ -57,15 +57,14 @@ final class ShardAccess {
   /** Reads {@code key}, together with the index of the last change of its shard. */
   CompletableFuture<Scan<byte[], byte[]>> look(int shard, byte[] key, Read mode) {
     return keys.read(shard, key, mode)
-        .thenCompose(
-            page -> {
-              List<Scan.Item<byte[], byte[]>> items = page.items();
-              if (items.isEmpty() || !ShardKeyFormat.isLock(items.get(0).key())) {
-                return CompletableFuture.completedFuture(page);
-              }
-              Scan<byte[], byte[]> value = new Scan<>(page.index(), items.subList(1, items.size()));
-              return ifCurrent(shard, page, mode, value, () -> look(shard, key, mode));
-            });
+        .thenCompose(page -> {
+          List<Scan.Item<byte[], byte[]>> items = page.items();
+          if (items.isEmpty() || !ShardKeyFormat.isLock(items.get(0).key())) {
+            return CompletableFuture.completedFuture(page);
+          }
+          Scan<byte[], byte[]> value = new Scan<>(page.index(), items.subList(1, items.size()));
+          return ifCurrent(shard, page, mode, value, () -> look(shard, key, mode));
+        });
   }
 
   CompletableFuture<Optional<Versioned<byte[]>>> get(int shard, byte[] key, Read mode) {
@@ -100,20 +99,18 @@ final class ShardAccess {
     int items = (int) Math.min(Integer.MAX_VALUE, (long) limit + more);
     return query
         .run(shards.get(shard), items)
-        .thenCompose(
-            page -> {
-              List<Scan.Item<byte[], byte[]>> values =
-                  page.items().stream().filter(item -> ShardKeyFormat.isValue(item.key())).toList();
-              if (values.size() < limit && page.items().size() == items) {
-                return scan(shard, query, limit, mode, 2 * more);
-              }
-              Scan<byte[], byte[]> result =
-                  new Scan<>(page.index(), values.subList(0, Math.min(limit, values.size())));
-              return values.size() == page.items().size()
-                  ? CompletableFuture.completedFuture(result)
-                  : ifCurrent(
-                      shard, page, mode, result, () -> scan(shard, query, limit, mode, more));
-            });
+        .thenCompose(page -> {
+          List<Scan.Item<byte[], byte[]>> values =
+              page.items().stream().filter(item -> ShardKeyFormat.isValue(item.key())).toList();
+          if (values.size() < limit && page.items().size() == items) {
+            return scan(shard, query, limit, mode, 2 * more);
+          }
+          Scan<byte[], byte[]> result =
+              new Scan<>(page.index(), values.subList(0, Math.min(limit, values.size())));
+          return values.size() == page.items().size()
+              ? CompletableFuture.completedFuture(result)
+              : ifCurrent(shard, page, mode, result, () -> scan(shard, query, limit, mode, more));
+        });
   }
 
   /** Returns {@code values}, or reads again if a transaction in {@code page} has outdated them. */
@@ -135,14 +132,10 @@ final class ShardAccess {
     return shards
         .get(shard)
         .scanAfter(stored, Read.LINEARIZABLE)
-        .thenCompose(
-            page ->
-                areOpen(shard, page)
-                    .thenCompose(
-                        open ->
-                            open
-                                ? CompletableFuture.completedFuture(page)
-                                : pageAfter(shard, stored)));
+        .thenCompose(page ->
+            areOpen(shard, page)
+                .thenCompose(open ->
+                    open ? CompletableFuture.completedFuture(page) : pageAfter(shard, stored)));
   }
 
   /** Returns whether no transaction with a lock in {@code page} had ended at that moment. */
@@ -196,22 +189,20 @@ final class ShardAccess {
       int attempts) {
     return commit
         .get()
-        .thenCompose(
-            outcome -> {
-              if (outcome.held()) {
-                return CompletableFuture.completedFuture(Optional.of(outcome.version()));
-              }
-              if (attempts == 0) {
-                throw new RefusedException("transactions have locked the key for too long");
-              }
-              return locks
-                  .awaitUnlocked(shard, key)
-                  .thenCompose(unlocked -> get(shard, key, Read.LINEARIZABLE))
-                  .thenCompose(
-                      found ->
-                          expected.isMetBy(found)
-                              ? attempt(shard, key, expected, commit, attempts - 1)
-                              : CompletableFuture.completedFuture(Optional.empty()));
-            });
+        .thenCompose(outcome -> {
+          if (outcome.held()) {
+            return CompletableFuture.completedFuture(Optional.of(outcome.version()));
+          }
+          if (attempts == 0) {
+            throw new RefusedException("transactions have locked the key for too long");
+          }
+          return locks
+              .awaitUnlocked(shard, key)
+              .thenCompose(unlocked -> get(shard, key, Read.LINEARIZABLE))
+              .thenCompose(found ->
+                  expected.isMetBy(found)
+                      ? attempt(shard, key, expected, commit, attempts - 1)
+                      : CompletableFuture.completedFuture(Optional.empty()));
+        });
   }
 }

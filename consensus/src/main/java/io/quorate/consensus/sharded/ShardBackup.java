@@ -84,19 +84,17 @@ final class ShardBackup implements Recoverable {
   }
 
   private CompletableFuture<Report> pause(Duration ttl) {
-    return onAll(
-            shard ->
-                shards
-                    .get(shard)
-                    .transaction()
-                    .evenIfFull()
-                    .put(ShardKeyFormat.pause(), new byte[0], ttl)
-                    .commit()
-                    .thenApply(written -> Report.of("version", written.version())))
-        .thenCompose(
-            pauses ->
-                onAll(shard -> completeCommits(shard, ShardKeyFormat.transactions()))
-                    .thenApply(completed -> Report.of("pauses", pauses)));
+    return onAll(shard ->
+            shards
+                .get(shard)
+                .transaction()
+                .evenIfFull()
+                .put(ShardKeyFormat.pause(), new byte[0], ttl)
+                .commit()
+                .thenApply(written -> Report.of("version", written.version())))
+        .thenCompose(pauses ->
+            onAll(shard -> completeCommits(shard, ShardKeyFormat.transactions()))
+                .thenApply(completed -> Report.of("pauses", pauses)));
   }
 
   private CompletableFuture<Boolean> completeCommits(int home, byte[] from) {
@@ -105,38 +103,32 @@ final class ShardBackup implements Recoverable {
         .get(home)
         .scan(from, ShardKeyFormat.afterTransactions(), PAGE_ITEMS, Read.LINEARIZABLE)
         .thenApply(Scan::items)
-        .thenCompose(
-            verdicts ->
-                FutureCombinators.values(
-                        verdicts.stream()
-                            .filter(verdict -> TransactionVerdict.isCommit(verdict.value()))
-                            .map(verdict -> locks.complete(home, verdict.key()))
-                            .toList())
-                    .thenCompose(
-                        done -> {
-                          if (verdicts.size() < PAGE_ITEMS) {
-                            return CompletableFuture.completedFuture(true);
-                          }
-                          byte[] last = verdicts.get(PAGE_ITEMS - 1).key();
-                          return completeCommits(home, Arrays.copyOf(last, last.length + 1));
-                        }));
+        .thenCompose(verdicts ->
+            FutureCombinators.values(
+                    verdicts.stream()
+                        .filter(verdict -> TransactionVerdict.isCommit(verdict.value()))
+                        .map(verdict -> locks.complete(home, verdict.key()))
+                        .toList())
+                .thenCompose(done -> {
+                  if (verdicts.size() < PAGE_ITEMS) {
+                    return CompletableFuture.completedFuture(true);
+                  }
+                  byte[] last = verdicts.get(PAGE_ITEMS - 1).key();
+                  return completeCommits(home, Arrays.copyOf(last, last.length + 1));
+                }));
   }
 
   CompletableFuture<Report> resume(Report paused) {
     List<Report> pauses = paused.reports("pauses");
-    return onAll(
-            shard ->
-                shards
-                    .get(shard)
-                    .delete(ShardKeyFormat.pause(), pauses.get(shard).number("version")))
-        .thenApply(
-            deletions -> {
-              if (deletions.contains(Optional.<Long>empty())) {
-                throw new RefusedException(
-                    "the pause of store " + name + " has expired, or another backup has begun");
-              }
-              return Report.EMPTY;
-            });
+    return onAll(shard ->
+            shards.get(shard).delete(ShardKeyFormat.pause(), pauses.get(shard).number("version")))
+        .thenApply(deletions -> {
+          if (deletions.contains(Optional.<Long>empty())) {
+            throw new RefusedException(
+                "the pause of store " + name + " has expired, or another backup has begun");
+          }
+          return Report.EMPTY;
+        });
   }
 
   CompletableFuture<Long> write(Report arguments, OutputStream out) {
@@ -157,21 +149,17 @@ final class ShardBackup implements Recoverable {
     List<CompletableFuture<StoreBackupStream.Capture>> captures =
         backups.stream().map(StoreBackupStream::capture).toList();
     return FutureCombinators.values(captures)
-        .whenComplete(
-            (captured, failure) -> {
-              if (failure != null) {
-                captures.stream()
-                    .filter(capture -> !capture.isCompletedExceptionally())
-                    .forEach(capture -> capture.join().moment().close());
-              }
-            })
+        .whenComplete((captured, failure) -> {
+          if (failure != null) {
+            captures.stream()
+                .filter(capture -> !capture.isCompletedExceptionally())
+                .forEach(capture -> capture.join().moment().close());
+          }
+        })
         .thenApply(captured -> backups.get(0).snapshot(captured, ShardBackup::usersKey))
-        .thenApply(
-            values ->
-                Snapshot.of(
-                    values.description(),
-                    out -> values.writeTo(afterVersion(out)),
-                    values::release));
+        .thenApply(values ->
+            Snapshot.of(
+                values.description(), out -> values.writeTo(afterVersion(out)), values::release));
   }
 
   private static byte[] usersKey(byte[] stored) {

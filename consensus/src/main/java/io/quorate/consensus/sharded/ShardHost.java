@@ -496,11 +496,10 @@ final class ShardHost implements AgreedLayout.Follower {
         replica,
         members
             .canSucceed(shard, successor)
-            .thenCompose(
-                able ->
-                    able
-                        ? replica.store.node().transferLeadership(successor)
-                        : CompletableFuture.completedFuture(null)));
+            .thenCompose(able ->
+                able
+                    ? replica.store.node().transferLeadership(successor)
+                    : CompletableFuture.completedFuture(null)));
   }
 
   /**
@@ -512,20 +511,19 @@ final class ShardHost implements AgreedLayout.Follower {
     ShardLayout known = layout;
     return members
         .openedBy(shard, joining)
-        .thenCompose(
-            opened -> {
-              Set<NodeId> replaced = opened.equals(joining) ? leaving : Set.of();
-              if (opened.isEmpty() && replaced.isEmpty()) {
-                return CompletableFuture.completedFuture(null);
-              }
-              return checkLayout(known)
-                  .thenComposeAsync(
-                      latest ->
-                          latest
-                              ? move(shard, node, opened, replaced)
-                              : CompletableFuture.completedFuture(null),
-                      loop);
-            });
+        .thenCompose(opened -> {
+          Set<NodeId> replaced = opened.equals(joining) ? leaving : Set.of();
+          if (opened.isEmpty() && replaced.isEmpty()) {
+            return CompletableFuture.completedFuture(null);
+          }
+          return checkLayout(known)
+              .thenComposeAsync(
+                  latest ->
+                      latest
+                          ? move(shard, node, opened, replaced)
+                          : CompletableFuture.completedFuture(null),
+                  loop);
+        });
   }
 
   /** Changes the members of a shard, unless this node leads enough moves already. */

@@ -28,14 +28,13 @@ final class ShardKeySampler {
             .map(page -> page.thenAccept(found -> offer(found, first)))
             .toList();
     FutureCombinators.all(answers)
-        .whenComplete(
-            (done, failure) -> {
-              if (answers.stream().allMatch(CompletableFuture::isCompletedExceptionally)) {
-                first.completeExceptionally(failure);
-              } else {
-                first.complete(List.of());
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (answers.stream().allMatch(CompletableFuture::isCompletedExceptionally)) {
+            first.completeExceptionally(failure);
+          } else {
+            first.complete(List.of());
+          }
+        });
     return first;
   }
 

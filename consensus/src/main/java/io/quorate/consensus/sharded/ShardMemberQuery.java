@@ -74,13 +74,12 @@ final class ShardMemberQuery {
    */
   CompletableFuture<Boolean> locate(int shard, ShardLayout layout) {
     return knownBy(shard, layout.owners(shard))
-        .thenApply(
-            known -> {
-              if (known.isEmpty()) {
-                layout.nodes().forEach(node -> introduce(shard, node));
-              }
-              return !known.isEmpty();
-            });
+        .thenApply(known -> {
+          if (known.isEmpty()) {
+            layout.nodes().forEach(node -> introduce(shard, node));
+          }
+          return !known.isEmpty();
+        });
   }
 
   /** Reports the new {@code owners} of {@code shard} to its clients on this node. */
@@ -90,12 +89,11 @@ final class ShardMemberQuery {
 
   private void introduce(int shard, NodeId node) {
     roster(shard, node)
-        .thenAccept(
-            roster -> {
-              if (roster.leader().isPresent()) {
-                ClientService.of(environment).heard(idOf(shard), node);
-              }
-            })
+        .thenAccept(roster -> {
+          if (roster.leader().isPresent()) {
+            ClientService.of(environment).heard(idOf(shard), node);
+          }
+        })
         .exceptionally(withoutShard -> null);
   }
 
@@ -141,17 +139,15 @@ final class ShardMemberQuery {
     }
     return all.thenCompose(
             moved -> moved ? areCommitted(layout) : CompletableFuture.completedFuture(false))
-        .thenAccept(
-            committed -> {
-              if (!committed) {
-                // A node that has not opened one shard yet is not unreachable if it answers for
-                // another.
-                unresponsive.removeIf(node -> hasAnsweredSince(node, startNanos));
-                throw new RefusedException(
-                    "shards are still moving, and continue to do so"
-                        + hint(unresponsive, receiving));
-              }
-            });
+        .thenAccept(committed -> {
+          if (!committed) {
+            // A node that has not opened one shard yet is not unreachable if it answers for
+            // another.
+            unresponsive.removeIf(node -> hasAnsweredSince(node, startNanos));
+            throw new RefusedException(
+                "shards are still moving, and continue to do so" + hint(unresponsive, receiving));
+          }
+        });
   }
 
   /** The answer of an owner about the voters of its shard. */
@@ -170,17 +166,16 @@ final class ShardMemberQuery {
     List<CompletableFuture<Report>> reports =
         owners.stream().map(owner -> report(shard, owner, owners, unresponsive)).toList();
     return FutureCombinators.values(reports)
-        .thenCompose(
-            all -> {
-              if (all.stream().allMatch(Report.UNKNOWN::equals)) {
-                // No new owner knows the voters, so only the former layout names them.
-                return findUnreachable(shard, new TreeSet<>(former), unresponsive)
-                    .thenApply(done -> false);
-              }
-              return CompletableFuture.completedFuture(
-                  !all.contains(Report.MOVING)
-                      && Collections.frequency(all, Report.MOVED) > owners.size() / 2);
-            });
+        .thenCompose(all -> {
+          if (all.stream().allMatch(Report.UNKNOWN::equals)) {
+            // No new owner knows the voters, so only the former layout names them.
+            return findUnreachable(shard, new TreeSet<>(former), unresponsive)
+                .thenApply(done -> false);
+          }
+          return CompletableFuture.completedFuture(
+              !all.contains(Report.MOVING)
+                  && Collections.frequency(all, Report.MOVED) > owners.size() / 2);
+        });
   }
 
   private static String hint(SortedSet<NodeId> unresponsive, SortedSet<NodeId> receiving) {
@@ -210,17 +205,15 @@ final class ShardMemberQuery {
   private CompletableFuture<Report> report(
       int shard, NodeId node, SortedSet<NodeId> owners, SortedSet<NodeId> unresponsive) {
     return request(shard, node)
-        .thenCompose(
-            voters ->
-                voters.isEmpty() || voters.equals(owners)
-                    ? CompletableFuture.completedFuture(
-                        voters.isEmpty() ? Report.UNKNOWN : Report.MOVED)
-                    : findUnreachable(shard, voters, unresponsive).thenApply(done -> Report.MOVING))
-        .exceptionally(
-            failure -> {
-              unresponsive.add(node);
-              return Report.UNKNOWN;
-            });
+        .thenCompose(voters ->
+            voters.isEmpty() || voters.equals(owners)
+                ? CompletableFuture.completedFuture(
+                    voters.isEmpty() ? Report.UNKNOWN : Report.MOVED)
+                : findUnreachable(shard, voters, unresponsive).thenApply(done -> Report.MOVING))
+        .exceptionally(failure -> {
+          unresponsive.add(node);
+          return Report.UNKNOWN;
+        });
   }
 
   /** Adds those of {@code voters} that do not answer to {@code unresponsive}. */
@@ -245,11 +238,10 @@ final class ShardMemberQuery {
   private CompletableFuture<GroupRoster> roster(int shard, NodeId node) {
     return queries
         .roster(idOf(shard), node)
-        .thenApply(
-            roster -> {
-              answeredNanos.put(node, environment.clock().monotonicNanos());
-              return roster;
-            });
+        .thenApply(roster -> {
+          answeredNanos.put(node, environment.clock().monotonicNanos());
+          return roster;
+        });
   }
 
   private long idOf(int shard) {

@@ -37,11 +37,10 @@ final class ShardScanner {
     access
         .pageAfter(shard, after)
         .thenAcceptAsync(page -> received(shard, page), callbacks)
-        .exceptionally(
-            failure -> {
-              done.completeExceptionally(failure);
-              return null;
-            });
+        .exceptionally(failure -> {
+          done.completeExceptionally(failure);
+          return null;
+        });
   }
 
   private void received(int shard, Scan<byte[], byte[]> page) {

@@ -66,10 +66,9 @@ final class ShardValuesWatch implements StoreWatch {
           range.to() == null
               ? store.scan(range.from(), range.limit(), Read.LINEARIZABLE)
               : store.scan(range.from(), range.to(), range.limit(), Read.LINEARIZABLE);
-      return scanned.thenApply(
-          found ->
-              new StoreAccess.Stretch(
-                  found.index(), found.items().stream().map(ShardSource::recordOf).toList()));
+      return scanned.thenApply(found ->
+          new StoreAccess.Stretch(
+              found.index(), found.items().stream().map(ShardSource::recordOf).toList()));
     }
 
     private static KeyedRecord recordOf(Scan.Item<byte[], byte[]> item) {

@@ -138,14 +138,13 @@ final class ShardWatch implements StoreWatch {
 
   /** Continues after the last reported event. */
   void resume() {
-    shard.scope.execute(
-        () -> {
-          try {
-            reopen();
-          } catch (RefusedException e) {
-            ended.complete(e);
-          }
-        });
+    shard.scope.execute(() -> {
+      try {
+        reopen();
+      } catch (RefusedException e) {
+        ended.complete(e);
+      }
+    });
   }
 
   private synchronized void reopen() {

@@ -131,15 +131,14 @@ public final class ShardedStore<K, V> implements Lifecycle {
         hosting.map(own -> StoreClaims.of(environment).claim(new ComponentId("sharded", name)));
     this.claimed = () -> claim.ifPresent(its -> its.end().close());
     this.host =
-        hosting.map(
-            own ->
-                new ShardHost(
-                    own.raft(),
-                    name,
-                    shards,
-                    members,
-                    own.options(),
-                    new Work(claim.orElseThrow().free())));
+        hosting.map(own ->
+            new ShardHost(
+                own.raft(),
+                name,
+                shards,
+                members,
+                own.options(),
+                new Work(claim.orElseThrow().free())));
     this.layout =
         new AgreedLayout(name, scope, agreed, host.map(AgreedLayout.Follower.class::cast));
     host.ifPresent(ShardHost::start);
@@ -234,15 +233,13 @@ public final class ShardedStore<K, V> implements Lifecycle {
         environment,
         host.map(ShardHost::hasData)
             .orElse(CompletableFuture.completedFuture(false))
-            .thenCompose(
-                hasData ->
-                    hasData
-                        ? layout.refuseToForm()
-                        : members
-                            .zones(first)
-                            .thenCompose(
-                                zones ->
-                                    layout.form(ShardLayout.of(first, options, zones), limit))));
+            .thenCompose(hasData ->
+                hasData
+                    ? layout.refuseToForm()
+                    : members
+                        .zones(first)
+                        .thenCompose(
+                            zones -> layout.form(ShardLayout.of(first, options, zones), limit))));
   }
 
   /**
@@ -257,12 +254,10 @@ public final class ShardedStore<K, V> implements Lifecycle {
         layout
             .known()
             .thenCompose(clients::ready)
-            .thenCompose(
-                answered ->
-                    layout.await(
-                        () ->
-                            host.map(ShardHost::caughtUp)
-                                .orElse(CompletableFuture.completedFuture(null)))));
+            .thenCompose(answered ->
+                layout.await(() ->
+                    host.map(ShardHost::caughtUp)
+                        .orElse(CompletableFuture.completedFuture(null)))));
   }
 
   /** As {@link ConsistentStore#get(Object)}. */
@@ -382,26 +377,18 @@ public final class ShardedStore<K, V> implements Lifecycle {
                 on(now -> access.get(now.shardOf(bytes), bytes, Read.LINEARIZABLE)),
                 found -> found);
     // The write takes its place in the order before the read.
-    return written(
-        () ->
-            writeOrder.run(
-                bytes,
-                expectation,
-                sender ->
-                    codecs
-                        .unknownFields
-                        .replacement(bytes, expected, write.value().get(), read)
-                        .thenApply(value -> new ShardWrite(Optional.of(value), write.ttl()))
-                        .thenCompose(
-                            whole ->
-                                on(
-                                    now ->
-                                        access.write(
-                                            now.shardOf(bytes),
-                                            bytes,
-                                            whole,
-                                            expectation,
-                                            sender)))));
+    return written(() ->
+        writeOrder.run(
+            bytes,
+            expectation,
+            sender ->
+                codecs
+                    .unknownFields
+                    .replacement(bytes, expected, write.value().get(), read)
+                    .thenApply(value -> new ShardWrite(Optional.of(value), write.ttl()))
+                    .thenCompose(whole ->
+                        on(now ->
+                            access.write(now.shardOf(bytes), bytes, whole, expectation, sender)))));
   }
 
   private CompletableFuture<Optional<Long>> write(
@@ -489,15 +476,12 @@ public final class ShardedStore<K, V> implements Lifecycle {
     OptionalLong calledNanos =
         first.isDone() ? OptionalLong.empty() : OptionalLong.of(scope.nowNanos());
     first
-        .thenAccept(
-            now ->
-                watches.begin(
-                    watch(now, options, key, watches, calledNanos), options.presentValues()))
-        .exceptionally(
-            failure -> {
-              watches.fail(FailureInspector.cause(failure));
-              return null;
-            });
+        .thenAccept(now ->
+            watches.begin(watch(now, options, key, watches, calledNanos), options.presentValues()))
+        .exceptionally(failure -> {
+          watches.fail(FailureInspector.cause(failure));
+          return null;
+        });
     return watches;
   }
 
@@ -515,9 +499,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
     WatchOptions<byte[]> stored =
         new WatchOptions<>(
-            key.map(
-                bytes ->
-                    options.prefix() ? ShardKeyFormat.prefix(bytes) : ShardKeyFormat.value(bytes)),
+            key.map(bytes ->
+                options.prefix() ? ShardKeyFormat.prefix(bytes) : ShardKeyFormat.value(bytes)),
             options.prefix(),
             options.fromIndex(),
             options.logId(),
@@ -560,19 +543,18 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
     Consumer<Throwable> begun = meters.reads().begin();
     CompletableFuture<Scan<byte[], byte[]>> scanned =
-        on(
-            now -> {
-              if (!now.hasGroup(bytes)) {
-                throw new IllegalArgumentException(
-                    "prefix must contain the separator of the store's groups, was " + prefix);
-              }
-              byte[] stored = ShardKeyFormat.prefix(bytes);
-              return access.scan(
-                  now.shardOf(bytes),
-                  (store, items) -> store.scanPrefix(stored, items, mode),
-                  limit,
-                  mode);
-            });
+        on(now -> {
+          if (!now.hasGroup(bytes)) {
+            throw new IllegalArgumentException(
+                "prefix must contain the separator of the store's groups, was " + prefix);
+          }
+          byte[] stored = ShardKeyFormat.prefix(bytes);
+          return access.scan(
+              now.shardOf(bytes),
+              (store, items) -> store.scanPrefix(stored, items, mode),
+              limit,
+              mode);
+        });
     return ReplyFuture.decoded(
         environment,
         meters.reads().observe(begun, scanned),
@@ -590,10 +572,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
     Consumer<Scan<byte[], byte[]>> pages = page -> codecs.items(page).forEach(action);
     return ReplyFuture.of(
         environment,
-        on(
-            now ->
-                new ShardScanner(access, now.shards(), pages, environment.callbackExecutor())
-                    .run()));
+        on(now ->
+            new ShardScanner(access, now.shards(), pages, environment.callbackExecutor()).run()));
   }
 
   /**
@@ -653,15 +633,13 @@ public final class ShardedStore<K, V> implements Lifecycle {
         environment,
         layout
             .exists()
-            .thenCompose(
-                formed ->
-                    formed
-                        ? members
-                            .zones(wanted)
-                            .thenCompose(
-                                zones ->
-                                    layout.change(now -> now.on(wanted, zones), limit, members))
-                        : CompletableFuture.completedFuture(null)));
+            .thenCompose(formed ->
+                formed
+                    ? members
+                        .zones(wanted)
+                        .thenCompose(
+                            zones -> layout.change(now -> now.on(wanted, zones), limit, members))
+                    : CompletableFuture.completedFuture(null)));
   }
 
   /** The newest layout that this node knows; empty until the store is formed. */
@@ -713,11 +691,10 @@ public final class ShardedStore<K, V> implements Lifecycle {
     public void wake(int shard) {
       CompletableFuture.completedFuture(shard)
           .thenCompose(number -> clients.ask(now(), number))
-          .exceptionally(
-              failure -> {
-                log.debug("shard not woken store={} shard={}", name, shard, failure);
-                return null;
-              });
+          .exceptionally(failure -> {
+            log.debug("shard not woken store={} shard={}", name, shard, failure);
+            return null;
+          });
     }
 
     @Override
@@ -736,11 +713,10 @@ public final class ShardedStore<K, V> implements Lifecycle {
     public CompletableFuture<?> followZones(ShardLayout known) {
       return members
           .zones(known.members())
-          .thenCompose(
-              zones ->
-                  known.inZones(zones).isAfter(known)
-                      ? layout.write(now -> now.inZones(zones))
-                      : CompletableFuture.completedFuture(null));
+          .thenCompose(zones ->
+              known.inZones(zones).isAfter(known)
+                  ? layout.write(now -> now.inZones(zones))
+                  : CompletableFuture.completedFuture(null));
     }
   }
 

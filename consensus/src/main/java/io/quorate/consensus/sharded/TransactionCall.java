@@ -75,12 +75,11 @@ final class TransactionCall<K, V, T> {
   CompletableFuture<T> run() {
     startNanos = shards.scope().nowNanos();
     return attempt(PessimisticLocks.NONE)
-        .whenComplete(
-            (result, failure) -> {
-              if (turn != null) {
-                turn.close();
-              }
-            });
+        .whenComplete((result, failure) -> {
+          if (turn != null) {
+            turn.close();
+          }
+        });
   }
 
   private CompletableFuture<T> attempt(PessimisticLocks pessimisticLocks) {
@@ -88,18 +87,17 @@ final class TransactionCall<K, V, T> {
     ShardTransaction<K, V> transaction = new ShardTransaction<>(codecs, reads, pessimisticLocks);
     return TransactionFunctionRunner.of(environment)
         .<T>run(() -> work.apply(transaction))
-        .handle(
-            (result, failure) -> {
-              TransactionFootprint footprint = transaction.end();
-              Optional<Throwable> refusal = transaction.refusal();
-              if (refusal.isPresent()) {
-                transactions.release(pessimisticLocks);
-                return CompletableFuture.<T>failedFuture(refusal.get());
-              }
-              return failure == null
-                  ? commit(footprint, pessimisticLocks, result)
-                  : failed(footprint, pessimisticLocks, FailureInspector.cause(failure));
-            })
+        .handle((result, failure) -> {
+          TransactionFootprint footprint = transaction.end();
+          Optional<Throwable> refusal = transaction.refusal();
+          if (refusal.isPresent()) {
+            transactions.release(pessimisticLocks);
+            return CompletableFuture.<T>failedFuture(refusal.get());
+          }
+          return failure == null
+              ? commit(footprint, pessimisticLocks, result)
+              : failed(footprint, pessimisticLocks, FailureInspector.cause(failure));
+        })
         .thenCompose(next -> next);
   }
 
@@ -124,11 +122,10 @@ final class TransactionCall<K, V, T> {
     return transactions
         .areCurrent(footprint)
         .exceptionally(unreadable -> true)
-        .thenCompose(
-            current -> {
-              transactions.release(pessimisticLocks);
-              return current ? CompletableFuture.failedFuture(failure) : conflicted(footprint);
-            });
+        .thenCompose(current -> {
+          transactions.release(pessimisticLocks);
+          return current ? CompletableFuture.failedFuture(failure) : conflicted(footprint);
+        });
   }
 
   private CompletableFuture<T> conflicted(TransactionFootprint footprint) {
@@ -153,13 +150,12 @@ final class TransactionCall<K, V, T> {
     return transactions
         .contendedKeys()
         .await(key)
-        .thenCompose(
-            taken -> {
-              turn = taken;
-              startNanos = shards.scope().nowNanos();
-              requireCaller();
-              return attempt(PessimisticLocks.NONE);
-            });
+        .thenCompose(taken -> {
+          turn = taken;
+          startNanos = shards.scope().nowNanos();
+          requireCaller();
+          return attempt(PessimisticLocks.NONE);
+        });
   }
 
   private CompletableFuture<T> retry(TransactionFootprint footprint) {
@@ -168,11 +164,10 @@ final class TransactionCall<K, V, T> {
         .awaitUnlocked(footprint)
         .thenCompose(unlocked -> shards.pause(transactions.randomBelow(mostNanos)))
         .thenRun(this::requireCaller)
-        .thenCompose(
-            paused ->
-                conflicts < FREE_ATTEMPTS
-                    ? CompletableFuture.completedFuture(PessimisticLocks.NONE)
-                    : transactions.hold(footprint))
+        .thenCompose(paused ->
+            conflicts < FREE_ATTEMPTS
+                ? CompletableFuture.completedFuture(PessimisticLocks.NONE)
+                : transactions.hold(footprint))
         .thenCompose(this::attempt);
   }
 

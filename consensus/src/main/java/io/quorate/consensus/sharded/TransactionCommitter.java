@@ -83,11 +83,10 @@ final class TransactionCommitter {
               }
               return versionOf(found).equals(footprint.reads().get(key));
             });
-    return all.thenCompose(
-        same ->
-            !same || looks == 0 || absent.equals(before)
-                ? CompletableFuture.completedFuture(same && absent.equals(before))
-                : areCurrent(footprint, absent, looks - 1));
+    return all.thenCompose(same ->
+        !same || looks == 0 || absent.equals(before)
+            ? CompletableFuture.completedFuture(same && absent.equals(before))
+            : areCurrent(footprint, absent, looks - 1));
   }
 
   /**

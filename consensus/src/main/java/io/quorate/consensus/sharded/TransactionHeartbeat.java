@@ -62,11 +62,10 @@ final class TransactionHeartbeat implements Registration {
     CompletableFuture.completedFuture(ShardKeyFormat.heartbeat(id))
         .thenCompose(
             key -> shards.get(home).transaction().evenIfFull().put(key, new byte[0], TTL).commit())
-        .exceptionally(
-            failure -> {
-              log.debug("heartbeat of a transaction not written shard={}", home, failure);
-              return null;
-            });
+        .exceptionally(failure -> {
+          log.debug("heartbeat of a transaction not written shard={}", home, failure);
+          return null;
+        });
   }
 
   @Override

@@ -65,14 +65,13 @@ final class TransactionLockResolver {
     }
     return write
         .get()
-        .exceptionallyCompose(
-            failure -> {
-              if (!FinalFailureClassifier.isDenied(failure)) {
-                return CompletableFuture.failedFuture(failure);
-              }
-              deniedAtNanos = OptionalLong.of(shards.scope().nowNanos());
-              return instead.get();
-            });
+        .exceptionallyCompose(failure -> {
+          if (!FinalFailureClassifier.isDenied(failure)) {
+            return CompletableFuture.failedFuture(failure);
+          }
+          deniedAtNanos = OptionalLong.of(shards.scope().nowNanos());
+          return instead.get();
+        });
   }
 
   /** Returns the lock on {@code key}, if there is one. */
@@ -94,13 +93,11 @@ final class TransactionLockResolver {
     return shards
         .get(first.home())
         .get(ShardKeyFormat.transaction(first.transaction()))
-        .thenCompose(
-            found ->
-                found.isEmpty()
-                    ? CompletableFuture.completedFuture(false)
-                    : endOrAwait(
-                            shard, version, keys, TransactionVerdict.isCommit(found.get().value()))
-                        .thenApply(done -> true));
+        .thenCompose(found ->
+            found.isEmpty()
+                ? CompletableFuture.completedFuture(false)
+                : endOrAwait(shard, version, keys, TransactionVerdict.isCommit(found.get().value()))
+                    .thenApply(done -> true));
   }
 
   /** A reader whose wait is in vain tries the write, so that it fails with the reason. */
@@ -120,13 +117,12 @@ final class TransactionLockResolver {
   private CompletableFuture<Boolean> awaitRemoval(
       int shard, byte[] key, long version, long sinceNanos) {
     return isLocked(shard, key, version)
-        .thenCompose(
-            locked ->
-                !locked || shards.scope().nowNanos() - sinceNanos >= REMOVAL_NANOS
-                    ? CompletableFuture.completedFuture(!locked)
-                    : shards
-                        .pause(POLL_NANOS)
-                        .thenCompose(paused -> awaitRemoval(shard, key, version, sinceNanos)));
+        .thenCompose(locked ->
+            !locked || shards.scope().nowNanos() - sinceNanos >= REMOVAL_NANOS
+                ? CompletableFuture.completedFuture(!locked)
+                : shards
+                    .pause(POLL_NANOS)
+                    .thenCompose(paused -> awaitRemoval(shard, key, version, sinceNanos)));
   }
 
   private CompletableFuture<Boolean> settle(int shard, byte[] key, Versioned<byte[]> lock) {
@@ -141,12 +137,11 @@ final class TransactionLockResolver {
    */
   CompletableFuture<Boolean> wasOpen(int shard, long version, SortedMap<byte[], ShardLock> locks) {
     return settle(shard, version, locks)
-        .thenCompose(
-            ended ->
-                ended
-                    ? CompletableFuture.completedFuture(false)
-                    // A verdict is deleted only after all locks are gone.
-                    : isLocked(shard, locks.firstKey(), version));
+        .thenCompose(ended ->
+            ended
+                ? CompletableFuture.completedFuture(false)
+                // A verdict is deleted only after all locks are gone.
+                : isLocked(shard, locks.firstKey(), version));
   }
 
   /** Returns whether {@code key} still has the lock with this {@code version}. */
@@ -167,24 +162,23 @@ final class TransactionLockResolver {
 
   private CompletableFuture<Void> awaitUnlocked(int shard, byte[] key, Seen before) {
     return lock(shard, key)
-        .thenCompose(
-            found -> {
-              if (found.isEmpty()) {
-                return CompletableFuture.completedFuture(null);
-              }
-              Versioned<byte[]> lock = found.get();
-              // A different transaction gets its own timeout.
-              long nowNanos = shards.scope().nowNanos();
-              Seen seen =
-                  lock.version() == before.version
-                      ? new Seen(before.version, before.sinceNanos, before.looks + 1)
-                      : new Seen(lock.version(), nowNanos, 0);
-              boolean overdue =
-                  nowNanos - seen.sinceNanos >= TIMEOUT.toNanos() && seen.looks >= MIN_LOOKS;
-              return settle(shard, key, lock)
-                  .thenCompose(ended -> ended || !overdue ? shards.pause(POLL_NANOS) : abort(lock))
-                  .thenCompose(done -> awaitUnlocked(shard, key, seen));
-            });
+        .thenCompose(found -> {
+          if (found.isEmpty()) {
+            return CompletableFuture.completedFuture(null);
+          }
+          Versioned<byte[]> lock = found.get();
+          // A different transaction gets its own timeout.
+          long nowNanos = shards.scope().nowNanos();
+          Seen seen =
+              lock.version() == before.version
+                  ? new Seen(before.version, before.sinceNanos, before.looks + 1)
+                  : new Seen(lock.version(), nowNanos, 0);
+          boolean overdue =
+              nowNanos - seen.sinceNanos >= TIMEOUT.toNanos() && seen.looks >= MIN_LOOKS;
+          return settle(shard, key, lock)
+              .thenCompose(ended -> ended || !overdue ? shards.pause(POLL_NANOS) : abort(lock))
+              .thenCompose(done -> awaitUnlocked(shard, key, seen));
+        });
   }
 
   private CompletableFuture<Void> abort(Versioned<byte[]> lock) {
@@ -218,16 +212,14 @@ final class TransactionLockResolver {
    */
   CompletableFuture<?> resolve(int shard, long version, List<byte[]> keys, Duration age) {
     return lock(shard, keys.get(0))
-        .thenCompose(
-            found ->
-                found.isEmpty() || found.get().version() != version
-                    ? CompletableFuture.completedFuture(false)
-                    : hasEnded(ShardLock.CODEC.decode(found.get().value()), age))
-        .thenCompose(
-            ended ->
-                ended
-                    ? settleAll(shard, keys, lock -> lock.version() == version)
-                    : CompletableFuture.completedFuture(null));
+        .thenCompose(found ->
+            found.isEmpty() || found.get().version() != version
+                ? CompletableFuture.completedFuture(false)
+                : hasEnded(ShardLock.CODEC.decode(found.get().value()), age))
+        .thenCompose(ended ->
+            ended
+                ? settleAll(shard, keys, lock -> lock.version() == version)
+                : CompletableFuture.completedFuture(null));
   }
 
   private CompletableFuture<Boolean> hasEnded(ShardLock lock, Duration age) {
@@ -238,14 +230,13 @@ final class TransactionLockResolver {
     return shards
         .get(lock.home())
         .get(ShardKeyFormat.transaction(lock.transaction()))
-        .thenCompose(
-            verdict ->
-                verdict.isPresent() || !overdue
-                    ? CompletableFuture.completedFuture(verdict.isPresent())
-                    : abortion(lock.home(), lock.transaction())
-                        .ifAbsent(ShardKeyFormat.heartbeat(lock.transaction()))
-                        .commit()
-                        .thenApply(Transaction.Outcome::held));
+        .thenCompose(verdict ->
+            verdict.isPresent() || !overdue
+                ? CompletableFuture.completedFuture(verdict.isPresent())
+                : abortion(lock.home(), lock.transaction())
+                    .ifAbsent(ShardKeyFormat.heartbeat(lock.transaction()))
+                    .commit()
+                    .thenApply(Transaction.Outcome::held));
   }
 
   /** Settles the {@code selected} locks on {@code keys}, which belong to one transaction. */
@@ -259,21 +250,17 @@ final class TransactionLockResolver {
             (key, found) -> {
               found
                   .filter(selected)
-                  .ifPresent(
-                      lock ->
-                          byVersion
-                              .computeIfAbsent(
-                                  lock.version(),
-                                  version ->
-                                      new ConcurrentSkipListMap<>(TransactionCommitter.ORDER))
-                              .put(key, ShardLock.CODEC.decode(lock.value())));
+                  .ifPresent(lock ->
+                      byVersion
+                          .computeIfAbsent(
+                              lock.version(),
+                              version -> new ConcurrentSkipListMap<>(TransactionCommitter.ORDER))
+                          .put(key, ShardLock.CODEC.decode(lock.value())));
               return true;
             })
-        .thenCompose(
-            read ->
-                FutureCombinators.each(
-                    byVersion.entrySet(),
-                    taken -> settle(shard, taken.getKey(), taken.getValue())));
+        .thenCompose(read ->
+            FutureCombinators.each(
+                byVersion.entrySet(), taken -> settle(shard, taken.getKey(), taken.getValue())));
   }
 
   /**
@@ -308,25 +295,22 @@ final class TransactionLockResolver {
       int shard, long version, SortedMap<byte[], Optional<ShardWrite>> keys, boolean committed) {
     // The values are in the locks already, so they need no further space.
     Transaction<byte[], byte[]> transaction = shards.get(shard).transaction().evenIfFull();
-    keys.forEach(
-        (key, write) -> {
-          transaction.ifVersion(ShardKeyFormat.lock(key), version).delete(ShardKeyFormat.lock(key));
-          if (committed) {
-            write.ifPresent(change -> change.addTo(transaction, key));
-          }
-        });
+    keys.forEach((key, write) -> {
+      transaction.ifVersion(ShardKeyFormat.lock(key), version).delete(ShardKeyFormat.lock(key));
+      if (committed) {
+        write.ifPresent(change -> change.addTo(transaction, key));
+      }
+    });
     return transaction
         .commit()
-        .thenCompose(
-            outcome -> {
-              List<CompletableFuture<Void>> all = new ArrayList<>();
-              if (!outcome.held() && keys.size() > 1) {
-                // Another node has ended some of these locks.
-                keys.forEach(
-                    (key, write) -> all.add(end(shard, version, one(key, write), committed)));
-              }
-              return FutureCombinators.all(all);
-            });
+        .thenCompose(outcome -> {
+          List<CompletableFuture<Void>> all = new ArrayList<>();
+          if (!outcome.held() && keys.size() > 1) {
+            // Another node has ended some of these locks.
+            keys.forEach((key, write) -> all.add(end(shard, version, one(key, write), committed)));
+          }
+          return FutureCombinators.all(all);
+        });
   }
 
   /**
@@ -343,15 +327,13 @@ final class TransactionLockResolver {
     return shards
         .get(home)
         .get(key)
-        .thenCompose(
-            found -> {
-              TransactionVerdict verdict =
-                  found
-                      .map(is -> TransactionVerdict.CODEC.decode(is.value()))
-                      .orElse(TransactionVerdict.ABORTED);
-              return FutureCombinators.each(
-                  verdict.locked().entrySet(),
-                  part -> settleAll(part.getKey(), part.getValue(), own));
-            });
+        .thenCompose(found -> {
+          TransactionVerdict verdict =
+              found
+                  .map(is -> TransactionVerdict.CODEC.decode(is.value()))
+                  .orElse(TransactionVerdict.ABORTED);
+          return FutureCombinators.each(
+              verdict.locked().entrySet(), part -> settleAll(part.getKey(), part.getValue(), own));
+        });
   }
 }

@@ -65,11 +65,10 @@ final class TransactionReads {
     require(0);
     return transactions
         .get(key, Read.LINEARIZABLE)
-        .thenApply(
-            found -> {
-              require(bytesOf(found));
-              return found;
-            });
+        .thenApply(found -> {
+          require(bytesOf(found));
+          return found;
+        });
   }
 
   /** The value of {@code key}, if this transaction has read one. */
@@ -128,12 +127,11 @@ final class TransactionReads {
     ended = true;
     memory.close();
     SortedMap<byte[], Optional<Long>> versions = new TreeMap<>(TransactionCommitter.ORDER);
-    reads.forEach(
-        (key, read) -> {
-          if (read.isDone() && !read.isCompletedExceptionally()) {
-            versions.put(key, read.join().map(Versioned::version));
-          }
-        });
+    reads.forEach((key, read) -> {
+      if (read.isDone() && !read.isCompletedExceptionally()) {
+        versions.put(key, read.join().map(Versioned::version));
+      }
+    });
     reads.clear();
     return versions;
   }

@@ -25,11 +25,10 @@ record TransactionVerdict(boolean committed, SortedMap<Integer, List<byte[]>> lo
         @Override
         public void write(ByteWriter out, TransactionVerdict verdict) {
           out.int8(VERSION).bool(verdict.committed).varint(verdict.locked.size());
-          verdict.locked.forEach(
-              (shard, keys) -> {
-                out.varint(shard).varint(keys.size());
-                keys.forEach(out::block);
-              });
+          verdict.locked.forEach((shard, keys) -> {
+            out.varint(shard).varint(keys.size());
+            keys.forEach(out::block);
+          });
         }
 
         @Override

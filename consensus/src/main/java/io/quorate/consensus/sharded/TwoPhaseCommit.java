@@ -80,22 +80,20 @@ final class TwoPhaseCommit {
     this.parts = parts;
     this.startNanos = clock.monotonicNanos();
     this.startMillis = clock.wallMillis();
-    parts.forEach(
-        (shard, part) ->
-            part.held().values().stream()
-                .filter(version -> version != TransactionFootprint.NOT_LOCKED)
-                .forEach(version -> locked.put(shard, version)));
+    parts.forEach((shard, part) ->
+        part.held().values().stream()
+            .filter(version -> version != TransactionFootprint.NOT_LOCKED)
+            .forEach(version -> locked.put(shard, version)));
   }
 
   /** Returns false if the transaction had no effect because other operations came first. */
   CompletableFuture<Boolean> run() {
     return CompletableFuture.completedFuture(parts)
         .thenApply(this::verdict)
-        .thenCompose(
-            verdict ->
-                lockAll(shard -> shard != home)
-                    .thenCompose(
-                        prepared -> prepared && !isOld() ? decide(verdict) : is(new Conflict())))
+        .thenCompose(verdict ->
+            lockAll(shard -> shard != home)
+                .thenCompose(
+                    prepared -> prepared && !isOld() ? decide(verdict) : is(new Conflict())))
         .exceptionally(failure -> new Failed(FailureInspector.cause(failure)))
         .thenCompose(this::finish);
   }
@@ -106,18 +104,16 @@ final class TwoPhaseCommit {
    */
   CompletableFuture<PessimisticLocks> hold() {
     return lockAll(shard -> true)
-        .whenComplete(
-            (all, failure) -> {
-              if (failure != null || !all) {
-                rollBack();
-              }
-            })
-        .thenApply(
-            all ->
-                all
-                    ? new PessimisticLocks(
-                        pessimisticLocks.id(), home, lockedKeys(), pessimisticLocks.heartbeat())
-                    : PessimisticLocks.NONE);
+        .whenComplete((all, failure) -> {
+          if (failure != null || !all) {
+            rollBack();
+          }
+        })
+        .thenApply(all ->
+            all
+                ? new PessimisticLocks(
+                    pessimisticLocks.id(), home, lockedKeys(), pessimisticLocks.heartbeat())
+                : PessimisticLocks.NONE);
   }
 
   /** Removes the locks of a transaction that has not committed. Returns at once. */
@@ -145,46 +141,41 @@ final class TwoPhaseCommit {
 
   private CompletableFuture<Boolean> lockAll(IntPredicate selected) {
     List<CompletableFuture<Boolean>> all = new ArrayList<>();
-    parts.forEach(
-        (shard, part) -> {
-          if (selected.test(shard)) {
-            all.add(lock(shard, part));
-          }
-        });
+    parts.forEach((shard, part) -> {
+      if (selected.test(shard)) {
+        all.add(lock(shard, part));
+      }
+    });
     return FutureCombinators.all(all)
         .thenApply(done -> all.stream().allMatch(CompletableFuture::join));
   }
 
   private CompletableFuture<Boolean> lock(int shard, TransactionFootprint part) {
     return CompletableFuture.completedFuture(part.keys())
-        .thenCompose(
-            keys -> {
-              locks.requireEndable(keys);
-              Transaction<byte[], byte[]> transaction = part.check(shards.get(shard));
-              keys.forEach(
-                  (key, write) ->
-                      transaction.put(
-                          ShardKeyFormat.lock(key),
-                          ShardLock.CODEC.encode(
-                              new ShardLock(pessimisticLocks.id(), home, write))));
-              return transaction.commit();
-            })
-        .handle(
-            (outcome, failure) -> {
-              Throwable cause = FailureInspector.cause(failure);
-              if (cause instanceof OperationException) {
-                // Without a verdict, a lock that appears later is removed by its shard.
-                throw new RefusedException(
-                    "shard " + shard + " cannot take part: " + cause.getMessage(), cause);
-              }
-              if (cause != null) {
-                throw new CompletionException(cause);
-              }
-              if (outcome.held()) {
-                locked.put(shard, outcome.version());
-              }
-              return outcome.held();
-            });
+        .thenCompose(keys -> {
+          locks.requireEndable(keys);
+          Transaction<byte[], byte[]> transaction = part.check(shards.get(shard));
+          keys.forEach((key, write) ->
+              transaction.put(
+                  ShardKeyFormat.lock(key),
+                  ShardLock.CODEC.encode(new ShardLock(pessimisticLocks.id(), home, write))));
+          return transaction.commit();
+        })
+        .handle((outcome, failure) -> {
+          Throwable cause = FailureInspector.cause(failure);
+          if (cause instanceof OperationException) {
+            // Without a verdict, a lock that appears later is removed by its shard.
+            throw new RefusedException(
+                "shard " + shard + " cannot take part: " + cause.getMessage(), cause);
+          }
+          if (cause != null) {
+            throw new CompletionException(cause);
+          }
+          if (outcome.held()) {
+            locked.put(shard, outcome.version());
+          }
+          return outcome.held();
+        });
   }
 
   private CompletableFuture<Outcome> decide(byte[] verdict) {
@@ -197,11 +188,10 @@ final class TwoPhaseCommit {
     return transaction
         .commit()
         .<Outcome>thenApply(decision -> decision.held() ? new Committed() : new Conflict())
-        .exceptionallyCompose(
-            failure ->
-                FailureInspector.cause(failure) instanceof IndeterminateException lost
-                    ? recover(new InDoubt(lost))
-                    : is(new Failed(FailureInspector.cause(failure))));
+        .exceptionallyCompose(failure ->
+            FailureInspector.cause(failure) instanceof IndeterminateException lost
+                ? recover(new InDoubt(lost))
+                : is(new Failed(FailureInspector.cause(failure))));
   }
 
   /** Aborts the transaction unless it has committed, and determines the outcome. */
@@ -229,20 +219,19 @@ final class TwoPhaseCommit {
     return shards
         .get(home)
         .get(ShardKeyFormat.transaction(pessimisticLocks.id()))
-        .thenCompose(
-            found -> {
-              if (found.isEmpty()) {
-                // Only the verdict of a commit is deleted so soon.
-                return is(isOld() ? doubt : new Committed());
-              }
-              if (TransactionVerdict.isCommit(found.get().value())) {
-                return is(new Committed());
-              }
-              // A delayed abort may have replaced the deleted verdict of a commit.
-              return clock.monotonicNanos() - startNanos < REMEMBERED_NANOS
-                  ? is(new Conflict())
-                  : withoutVerdict(doubt);
-            });
+        .thenCompose(found -> {
+          if (found.isEmpty()) {
+            // Only the verdict of a commit is deleted so soon.
+            return is(isOld() ? doubt : new Committed());
+          }
+          if (TransactionVerdict.isCommit(found.get().value())) {
+            return is(new Committed());
+          }
+          // A delayed abort may have replaced the deleted verdict of a commit.
+          return clock.monotonicNanos() - startNanos < REMEMBERED_NANOS
+              ? is(new Conflict())
+              : withoutVerdict(doubt);
+        });
   }
 
   private CompletableFuture<Boolean> finish(Outcome outcome) {
@@ -268,11 +257,10 @@ final class TwoPhaseCommit {
   /** Removes all locks, after the writes if the transaction was committed. Never throws. */
   private CompletableFuture<Void> endAll(boolean committed) {
     List<CompletableFuture<Void>> all = new ArrayList<>();
-    locked.forEach(
-        (shard, version) ->
-            all.add(
-                CompletableFuture.completedFuture(parts.get(shard).keys())
-                    .thenCompose(keys -> locks.end(shard, version, keys, committed))));
+    locked.forEach((shard, version) ->
+        all.add(
+            CompletableFuture.completedFuture(parts.get(shard).keys())
+                .thenCompose(keys -> locks.end(shard, version, keys, committed))));
     return FutureCombinators.all(all);
   }
 
@@ -283,9 +271,8 @@ final class TwoPhaseCommit {
   /** The version of the lock on each key. */
   private SortedMap<byte[], Long> lockedKeys() {
     SortedMap<byte[], Long> keys = new TreeMap<>(TransactionCommitter.ORDER);
-    locked.forEach(
-        (shard, version) ->
-            parts.get(shard).keys().keySet().forEach(key -> keys.put(key, version)));
+    locked.forEach((shard, version) ->
+        parts.get(shard).keys().keySet().forEach(key -> keys.put(key, version)));
     return keys;
   }
 

@@ -128,16 +128,15 @@ public final class SharedCounter {
     }
     long beganNanos = environment.clock().monotonicNanos();
     ReplyFuture.asStep(environment, () -> submitAddition(batch))
-        .whenComplete(
-            (attempt, error) -> {
-              Optional<End> end = error == null ? attempt.taken() : Optional.empty();
-              Duration left = TIMEOUT.minusNanos(environment.clock().monotonicNanos() - beganNanos);
-              if (end.isEmpty() && !left.isNegative()) {
-                addInTurn(batch, left);
-              } else {
-                finish(batch, end, error);
-              }
-            });
+        .whenComplete((attempt, error) -> {
+          Optional<End> end = error == null ? attempt.taken() : Optional.empty();
+          Duration left = TIMEOUT.minusNanos(environment.clock().monotonicNanos() - beganNanos);
+          if (end.isEmpty() && !left.isNegative()) {
+            addInTurn(batch, left);
+          } else {
+            finish(batch, end, error);
+          }
+        });
   }
 
   /** Waits in the counter's line, and repeats attempts that have had no effect. */
@@ -150,11 +149,10 @@ public final class SharedCounter {
             () ->
                 new LockAcquisition<End>(access, turn, timeout, reply -> attempt(batch, reply))
                     .begin())
-        .whenComplete(
-            (end, error) -> {
-              access.decline(turn);
-              finish(batch, end, error);
-            });
+        .whenComplete((end, error) -> {
+          access.decline(turn);
+          finish(batch, end, error);
+        });
   }
 
   private void finish(AdditionBatch batch, Optional<End> end, Throwable error) {
@@ -187,11 +185,10 @@ public final class SharedCounter {
     last = null;
     return access
         .submit(batch.combine(expected).to(key), result -> result)
-        .handle(
-            (result, error) -> {
-              hasFailed = error != null;
-              return hasFailed ? failed(FailureInspector.cause(error)) : added(batch, result);
-            });
+        .handle((result, error) -> {
+          hasFailed = error != null;
+          return hasFailed ? failed(FailureInspector.cause(error)) : added(batch, result);
+        });
   }
 
   private Attempt<End> added(AdditionBatch batch, StoreResult result) {
@@ -230,20 +227,19 @@ public final class SharedCounter {
         .submit(
             new StoreCommand(List.of(unchanged), List.of(change), List.of(), before.logId),
             result -> result)
-        .handle(
-            (result, error) -> {
-              if (error != null) {
-                last = null;
-                return failed(FailureInspector.cause(error));
-              }
-              if (!result.held()) {
-                last = null;
-                return new Attempt<End>(Optional.empty(), result.version());
-              }
-              last = new Value(before.logId, result.version(), after);
-              batch.settle(before.sum);
-              return ended(null);
-            });
+        .handle((result, error) -> {
+          if (error != null) {
+            last = null;
+            return failed(FailureInspector.cause(error));
+          }
+          if (!result.held()) {
+            last = null;
+            return new Attempt<End>(Optional.empty(), result.version());
+          }
+          last = new Value(before.logId, result.version(), after);
+          batch.settle(before.sum);
+          return ended(null);
+        });
   }
 
   /** An attempt that may have had an effect is not repeated. */

@@ -137,11 +137,10 @@ public final class SharedSemaphore {
     Supplier<CompletableFuture<LockAcquisition.Attempt<Kept>>> attempt =
         () ->
             attempt(turn)
-                .thenApply(
-                    outcome -> {
-                      outcome.taken().ifPresent(granted);
-                      return outcome;
-                    });
+                .thenApply(outcome -> {
+                  outcome.taken().ifPresent(granted);
+                  return outcome;
+                });
     return new LockAcquisition<>(access, turn, countable, reply -> attempt.get()).begin();
   }
 
@@ -156,11 +155,10 @@ public final class SharedSemaphore {
     return access
         .scan(higher, Read.LINEARIZABLE, taken -> taken)
         .thenCompose(taken -> taken.found().isEmpty() ? take(keys, true) : notTaken(taken.index()))
-        .thenCompose(
-            outcome ->
-                outcome.taken().isEmpty()
-                    ? attempt(turn, permits)
-                    : CompletableFuture.completedFuture(outcome));
+        .thenCompose(outcome ->
+            outcome.taken().isEmpty()
+                ? attempt(turn, permits)
+                : CompletableFuture.completedFuture(outcome));
   }
 
   /** Chooses again, up to {@code retries} times, if another caller has taken a chosen permit. */
@@ -169,16 +167,14 @@ public final class SharedSemaphore {
     ScanRange all = new ScanRange(store.encode(0L), store.encode((long) MAX_PERMITS), MAX_PERMITS);
     return access
         .scan(all, Read.LINEARIZABLE, taken -> taken)
-        .thenCompose(
-            taken ->
-                taken.found().size() + turn.size() > permits
-                    ? notTaken(taken.index())
-                    : take(choose(taken.found(), turn), taken.found().size() >= MANY_HELD)
-                        .thenCompose(
-                            outcome ->
-                                outcome.taken().isEmpty() && retries > 0
-                                    ? attempt(turn, retries - 1)
-                                    : CompletableFuture.completedFuture(outcome)));
+        .thenCompose(taken ->
+            taken.found().size() + turn.size() > permits
+                ? notTaken(taken.index())
+                : take(choose(taken.found(), turn), taken.found().size() >= MANY_HELD)
+                    .thenCompose(outcome ->
+                        outcome.taken().isEmpty() && retries > 0
+                            ? attempt(turn, retries - 1)
+                            : CompletableFuture.completedFuture(outcome)));
   }
 
   /** Chooses free permits at random, since other callers may be choosing at the same time. */
@@ -201,13 +197,12 @@ public final class SharedSemaphore {
     List<StoreMutation> changes =
         keys.stream().map(key -> new StoreMutation(key, value, ttlMillis)).toList();
     return LeaseWriter.writeAfterRead(access, keptValues, absent, changes)
-        .thenApply(
-            outcome -> {
-              if (reused && outcome.taken().isPresent()) {
-                LeaseHandoffWait.whenStopped(outcome.taken().get(), () -> released.set(keys));
-              }
-              return outcome;
-            });
+        .thenApply(outcome -> {
+          if (reused && outcome.taken().isPresent()) {
+            LeaseHandoffWait.whenStopped(outcome.taken().get(), () -> released.set(keys));
+          }
+          return outcome;
+        });
   }
 
   private static CompletableFuture<LockAcquisition.Attempt<Kept>> notTaken(long index) {

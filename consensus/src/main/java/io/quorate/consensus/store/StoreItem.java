@@ -81,21 +81,19 @@ final class StoreItem<K, V> implements AgreedValue<V> {
   private void tellNewest(Consumer<? super V> listener) {
     store
         .get(key, Read.LOCAL)
-        .whenComplete(
-            (found, failure) -> {
-              if (failure == null) {
-                found.ifPresent(is -> listener.accept(is.value()));
-              } else if (!FinalFailureClassifier.isHopeless(failure)) {
-                log.debug("newest value not read, trying again key={}", key, failure);
-                scope.schedule(RETRY_NANOS, () -> tellNewest(listener));
-              }
-            })
-        .exceptionally(
-            failure -> {
-              if (!(FailureInspector.cause(failure) instanceof OperationException)) {
-                log.error("listener failed key={}", key, failure);
-              }
-              return null;
-            });
+        .whenComplete((found, failure) -> {
+          if (failure == null) {
+            found.ifPresent(is -> listener.accept(is.value()));
+          } else if (!FinalFailureClassifier.isHopeless(failure)) {
+            log.debug("newest value not read, trying again key={}", key, failure);
+            scope.schedule(RETRY_NANOS, () -> tellNewest(listener));
+          }
+        })
+        .exceptionally(failure -> {
+          if (!(FailureInspector.cause(failure) instanceof OperationException)) {
+            log.error("listener failed key={}", key, failure);
+          }
+          return null;
+        });
   }
 }

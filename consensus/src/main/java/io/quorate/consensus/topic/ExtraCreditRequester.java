@@ -69,14 +69,13 @@ final class ExtraCreditRequester {
   private void request(Key key, BrokerConnection broker) {
     broker
         .submit(new BrokerCommand.ReadAhead(key.session, key.subscription, bytes))
-        .whenComplete(
-            (done, failure) -> {
-              if (failure == null) {
-                remove(key);
-              } else {
-                log.debug("no extra credits yet subscription={}", key.subscription, failure);
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure == null) {
+            remove(key);
+          } else {
+            log.debug("no extra credits yet subscription={}", key.subscription, failure);
+          }
+        });
   }
 
   private synchronized void watch(Key key) {

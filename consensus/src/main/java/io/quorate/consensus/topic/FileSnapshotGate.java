@@ -41,16 +41,14 @@ final class FileSnapshotGate {
     hasAsked = true;
     members
         .confirmFileSnapshots()
-        .whenComplete(
-            (confirmed, failure) -> {
-              if (failure == null) {
-                open();
-              } else {
-                log.debug(
-                    "a member has not confirmed that it keeps files, snapshots copy files",
-                    failure);
-              }
-            });
+        .whenComplete((confirmed, failure) -> {
+          if (failure == null) {
+            open();
+          } else {
+            log.debug(
+                "a member has not confirmed that it keeps files, snapshots copy files", failure);
+          }
+        });
   }
 
   /** Lets the next use of files ask the members again. */

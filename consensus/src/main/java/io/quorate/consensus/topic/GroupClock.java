@@ -60,14 +60,13 @@ final class GroupClock {
     featureGate
         .clocks()
         .thenCompose(clocks -> logInTime(clocks, clock))
-        .whenComplete(
-            (exact, failure) -> {
-              if (failure != null) {
-                tellAgainNanos = nowNanos + RETRY_NANOS;
-              } else if (!exact) {
-                tellAgainNanos = nowNanos + SOON_NANOS;
-              }
-            });
+        .whenComplete((exact, failure) -> {
+          if (failure != null) {
+            tellAgainNanos = nowNanos + RETRY_NANOS;
+          } else if (!exact) {
+            tellAgainNanos = nowNanos + SOON_NANOS;
+          }
+        });
   }
 
   /** Logs the present time. */

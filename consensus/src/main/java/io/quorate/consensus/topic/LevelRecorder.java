@@ -40,13 +40,12 @@ final class LevelRecorder {
     }
     node.read(machine -> machine.core().isUpgraded(), Read.LINEARIZABLE)
         .thenCompose(upgraded -> upgraded ? CompletableFuture.allOf() : record())
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                log.debug("topics keep the rules of 0.3.0 for now group={}", node.group(), failure);
-                begun.set(false);
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null) {
+            log.debug("topics keep the rules of 0.3.0 for now group={}", node.group(), failure);
+            begun.set(false);
+          }
+        });
   }
 
   private CompletableFuture<Void> record() {

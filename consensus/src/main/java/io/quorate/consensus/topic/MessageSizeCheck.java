@@ -39,18 +39,17 @@ final class MessageSizeCheck {
     }
     return broker
         .topics(TopicPattern.of(name))
-        .thenCompose(
-            known ->
-                known.stream().anyMatch(topic -> topic.options().equals(wish))
-                    ? then.get()
-                    : CompletableFuture.failedFuture(
-                        new RefusedException(
-                            "topic "
-                                + name
-                                + " for messages of "
-                                + wish.maxMessageBytes()
-                                + " bytes: the group takes at most "
-                                + most
-                                + ", see TopicsOptions.withMaxCommandBytes")));
+        .thenCompose(known ->
+            known.stream().anyMatch(topic -> topic.options().equals(wish))
+                ? then.get()
+                : CompletableFuture.failedFuture(
+                    new RefusedException(
+                        "topic "
+                            + name
+                            + " for messages of "
+                            + wish.maxMessageBytes()
+                            + " bytes: the group takes at most "
+                            + most
+                            + ", see TopicsOptions.withMaxCommandBytes")));
   }
 }

@@ -148,13 +148,12 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
   private CompletableFuture<List<Outcome>> open(BrokerCommand.OpenSession open, Duration maxWait) {
     return sessions
         .started(open.session(), Collections.min(List.of(maxWait, TIMEOUT)))
-        .thenCompose(
-            start ->
-                start == SessionFollower.Start.FOLLOWING
-                    ? outbound
-                        .submit(open, maxWait)
-                        .thenCompose(opened -> sessions.confirm(open.session(), opened))
-                    : members.submit(open, maxWait));
+        .thenCompose(start ->
+            start == SessionFollower.Start.FOLLOWING
+                ? outbound
+                    .submit(open, maxWait)
+                    .thenCompose(opened -> sessions.confirm(open.session(), opened))
+                : members.submit(open, maxWait));
   }
 
   /**
@@ -166,21 +165,19 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
     BrokerCommand empty = new BrokerCommand.Schedule(topic, Optional.empty(), List.of());
     return members
         .submit(empty, maxWait)
-        .<Void>thenApply(
-            none -> {
-              knowsTime = true;
-              return null;
-            })
-        .exceptionallyCompose(
-            failure -> {
-              if (!(FailureInspector.cause(failure) instanceof IndeterminateException lost)) {
-                return CompletableFuture.failedFuture(failure);
-              }
-              Duration left = left(maxWait, beganNanos);
-              return left.compareTo(LEAST_ATTEMPT) < 0 || scope.isClosed()
-                  ? CompletableFuture.failedFuture(new RefusedException(lost.getMessage(), lost))
-                  : enableScheduling(topic, left);
-            });
+        .<Void>thenApply(none -> {
+          knowsTime = true;
+          return null;
+        })
+        .exceptionallyCompose(failure -> {
+          if (!(FailureInspector.cause(failure) instanceof IndeterminateException lost)) {
+            return CompletableFuture.failedFuture(failure);
+          }
+          Duration left = left(maxWait, beganNanos);
+          return left.compareTo(LEAST_ATTEMPT) < 0 || scope.isClosed()
+              ? CompletableFuture.failedFuture(new RefusedException(lost.getMessage(), lost))
+              : enableScheduling(topic, left);
+        });
   }
 
   /**
@@ -218,9 +215,8 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
   private CompletableFuture<Long> meanBytes(TopicPattern pattern) {
     CompletableFuture<Long> bytes = new CompletableFuture<>();
     topics(pattern)
-        .whenComplete(
-            (found, failure) ->
-                bytes.complete(failure == null ? SubscriptionCreditLimiter.meanBytes(found) : 0));
+        .whenComplete((found, failure) ->
+            bytes.complete(failure == null ? SubscriptionCreditLimiter.meanBytes(found) : 0));
     scope.finishAfter(SIZES_NANOS, () -> bytes.complete(0L));
     return bytes;
   }
@@ -249,12 +245,11 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
 
   @Override
   public void close() {
-    outbound.close(
-        () -> {
-          group.close();
-          members.close(() -> scope.finish(() -> released.complete(null)));
-          sessions.close();
-        });
+    outbound.close(() -> {
+      group.close();
+      members.close(() -> scope.finish(() -> released.complete(null)));
+      sessions.close();
+    });
   }
 
   /** Completes after {@link #close}, once the endpoints are free. */

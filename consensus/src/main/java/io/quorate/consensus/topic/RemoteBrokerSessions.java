@@ -33,29 +33,25 @@ final class RemoteBrokerSessions implements AutoCloseable {
 
   /** Begins to look for a member that feeds {@code session}. */
   void follow(String session, BrokerConnection.Listener listener) {
-    scope.execute(
-        () ->
-            followers.put(
-                session, new SessionFollower(scope, channel, members, session, listener)));
+    scope.execute(() ->
+        followers.put(session, new SessionFollower(scope, channel, members, session, listener)));
   }
 
   /** The result of {@link #follow}; refused if no member answers within {@code timeout}. */
   CompletableFuture<SessionFollower.Start> started(String session, Duration timeout) {
-    return scope.call(
-        () -> {
-          SessionFollower follower =
-              followers.computeIfPresent(
-                  session, (name, its) -> its.isLost() ? its.successor() : its);
-          if (follower == null) {
-            throw new RefusedException("session " + session + " is closed");
-          }
-          CompletableFuture<SessionFollower.Start> start = follower.started().copy();
-          String late = "no answer from " + members.get() + " within " + timeout;
-          EventLoop.Timer timer =
-              scope.later(
-                  timeout.toNanos(), () -> start.completeExceptionally(new RefusedException(late)));
-          return start.whenComplete((result, failure) -> timer.cancel());
-        });
+    return scope.call(() -> {
+      SessionFollower follower =
+          followers.computeIfPresent(session, (name, its) -> its.isLost() ? its.successor() : its);
+      if (follower == null) {
+        throw new RefusedException("session " + session + " is closed");
+      }
+      CompletableFuture<SessionFollower.Start> start = follower.started().copy();
+      String late = "no answer from " + members.get() + " within " + timeout;
+      EventLoop.Timer timer =
+          scope.later(
+              timeout.toNanos(), () -> start.completeExceptionally(new RefusedException(late)));
+      return start.whenComplete((result, failure) -> timer.cancel());
+    });
   }
 
   /**
@@ -63,24 +59,22 @@ final class RemoteBrokerSessions implements AutoCloseable {
    * being opened. A bus ignores a loss at that time, so it must open the session again.
    */
   <T> CompletableFuture<T> confirm(String session, T opened) {
-    return scope.call(
-        () -> {
-          SessionFollower follower = followers.get(session);
-          if (follower != null && follower.isLost()) {
-            throw new RefusedException("the members have restarted meanwhile");
-          }
-          return CompletableFuture.completedFuture(opened);
-        });
+    return scope.call(() -> {
+      SessionFollower follower = followers.get(session);
+      if (follower != null && follower.isLost()) {
+        throw new RefusedException("the members have restarted meanwhile");
+      }
+      return CompletableFuture.completedFuture(opened);
+    });
   }
 
   void forget(String session) {
-    scope.execute(
-        () -> {
-          SessionFollower follower = followers.remove(session);
-          if (follower != null) {
-            follower.close();
-          }
-        });
+    scope.execute(() -> {
+      SessionFollower follower = followers.remove(session);
+      if (follower != null) {
+        follower.close();
+      }
+    });
   }
 
   @Override

@@ -53,15 +53,14 @@ final class SessionExpiry {
       return CompletableFuture.completedFuture(null);
     }
     return node.read(machine -> farewell(machine, status.term()), Read.LOCAL)
-        .whenComplete(
-            (farewell, failure) -> {
-              if (failure == null) {
-                farewell.commands().forEach(this::submit);
-                if (hasMessagesForLater) {
-                  broker.clock().leads(status.term(), environment.clock());
-                }
-              }
-            });
+        .whenComplete((farewell, failure) -> {
+          if (failure == null) {
+            farewell.commands().forEach(this::submit);
+            if (hasMessagesForLater) {
+              broker.clock().leads(status.term(), environment.clock());
+            }
+          }
+        });
   }
 
   /** Log time advances with the leader's clock, and is only visible when an entry is applied. */
@@ -82,12 +81,11 @@ final class SessionExpiry {
     environment.faults().reached("topics.farewell");
     broker
         .submit(command)
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure != null) {
-                // The replicas then end the session by themselves.
-                log.debug("silent session not ended in time command={}", command, failure);
-              }
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (failure != null) {
+            // The replicas then end the session by themselves.
+            log.debug("silent session not ended in time command={}", command, failure);
+          }
+        });
   }
 }

@@ -80,12 +80,11 @@ final class SessionFeed implements ClientFacingHandler, AutoCloseable {
 
   private void flush(String session, CompletableFuture<EffectLog.Result> next) {
     node.read(machine -> machine.effects().flush(session), Read.LOCAL)
-        .whenComplete(
-            (flushed, failure) -> {
-              if (failure != null) {
-                next.completeExceptionally(failure);
-              }
-            });
+        .whenComplete((flushed, failure) -> {
+          if (failure != null) {
+            next.completeExceptionally(failure);
+          }
+        });
   }
 
   /** Encodes as many effects as one answer carries. */

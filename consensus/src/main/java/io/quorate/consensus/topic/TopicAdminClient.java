@@ -52,11 +52,10 @@ record TopicAdminClient(
         0L,
         from ->
             page(topic, OptionalInt.empty(), from)
-                .thenApply(
-                    page -> {
-                      page.forEach(visitor);
-                      return page.stream().map(item -> item.sequence() + 1).max(Long::compare);
-                    }));
+                .thenApply(page -> {
+                  page.forEach(visitor);
+                  return page.stream().map(item -> item.sequence() + 1).max(Long::compare);
+                }));
   }
 
   /** Runs {@code command}; fails if a part of it is refused. */

@@ -90,12 +90,11 @@ final class TopicBackup {
   private CompletableFuture<Void> addAll(List<TopicStatus> found) throws IOException {
     // A topic creates its missing dead-letter topic with default options.
     Map<String, String> deadLetters = new TreeMap<>();
-    found.forEach(
-        each ->
-            each.options()
-                .redelivery()
-                .deadLetterTopic()
-                .ifPresent(to -> deadLetters.put(each.topic(), to)));
+    found.forEach(each ->
+        each.options()
+            .redelivery()
+            .deadLetterTopic()
+            .ifPresent(to -> deadLetters.put(each.topic(), to)));
     ToLongFunction<TopicStatus> chainLength =
         each ->
             Stream.iterate(each.topic(), Objects::nonNull, deadLetters::get)

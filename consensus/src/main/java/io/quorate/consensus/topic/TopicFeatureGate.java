@@ -122,12 +122,11 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     return members.get().voters().isEmpty()
         ? CompletableFuture.failedFuture(new RefusedException("the members are not known yet"))
         : requireAll(FILES_LEVEL, "snapshots refer to files")
-            .thenRun(
-                () -> {
-                  if (others().stream().anyMatch(inMemory::contains)) {
-                    throw new RefusedException("these members keep no files: " + inMemory);
-                  }
-                });
+            .thenRun(() -> {
+              if (others().stream().anyMatch(inMemory::contains)) {
+                throw new RefusedException("these members keep no files: " + inMemory);
+              }
+            });
   }
 
   /** Collects the answers in advance, since a member may be down later. */
@@ -136,13 +135,12 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
       if (probed.add(member)) {
         peers
             .ask(member, new byte[0], TIMEOUT)
-            .whenComplete(
-                (result, never) -> {
-                  note(member, result);
-                  if (result instanceof Result.Unanswered) {
-                    probed.remove(member);
-                  }
-                });
+            .whenComplete((result, never) -> {
+              note(member, result);
+              if (result instanceof Result.Unanswered) {
+                probed.remove(member);
+              }
+            });
       }
     }
   }
@@ -159,11 +157,10 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
       answers.add(
           peers
               .ask(member, new byte[0], confirmed ? SHORT_TIMEOUT : TIMEOUT)
-              .thenAccept(
-                  result -> {
-                    note(member, result);
-                    requireLevel(level, feature, member, result);
-                  }));
+              .thenAccept(result -> {
+                note(member, result);
+                requireLevel(level, feature, member, result);
+              }));
     }
     return FutureCombinators.all(answers);
   }
@@ -197,16 +194,14 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
    */
   CompletableFuture<List<Long>> clocks() {
     return clocks(SHORT_TIMEOUT)
-        .thenCompose(
-            clocks ->
-                isUnconfirmed(clocks) ? clocks(TIMEOUT) : CompletableFuture.completedFuture(clocks))
-        .thenApply(
-            clocks -> {
-              if (isUnconfirmed(clocks)) {
-                throw new RefusedException("none of " + others() + " has told its time");
-              }
-              return clocks;
-            });
+        .thenCompose(clocks ->
+            isUnconfirmed(clocks) ? clocks(TIMEOUT) : CompletableFuture.completedFuture(clocks))
+        .thenApply(clocks -> {
+          if (isUnconfirmed(clocks)) {
+            throw new RefusedException("none of " + others() + " has told its time");
+          }
+          return clocks;
+        });
   }
 
   private boolean isUnconfirmed(List<Long> clocks) {
@@ -220,14 +215,13 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
       leads.add(peers.ask(member, new byte[0], timeout).thenApply(this::leadMillis));
     }
     return FutureCombinators.all(leads)
-        .thenApply(
-            all -> {
-              // Early answers have aged while an unreachable member was awaited.
-              long nowMillis = monotonicMillis();
-              List<Long> clocks = new ArrayList<>(List.of(clock.wallMillis()));
-              leads.forEach(lead -> lead.join().ifPresent(ahead -> clocks.add(nowMillis + ahead)));
-              return clocks;
-            });
+        .thenApply(all -> {
+          // Early answers have aged while an unreachable member was awaited.
+          long nowMillis = monotonicMillis();
+          List<Long> clocks = new ArrayList<>(List.of(clock.wallMillis()));
+          leads.forEach(lead -> lead.join().ifPresent(ahead -> clocks.add(nowMillis + ahead)));
+          return clocks;
+        });
   }
 
   private long monotonicMillis() {

@@ -76,13 +76,12 @@ final class TopicRestore {
             .orOlder();
     return adminClient
         .repeat(reader, blocks -> readBlock(blocks, step))
-        .thenRun(
-            () -> {
-              List<String> missing = only.stream().filter(topic -> !found.contains(topic)).toList();
-              if (!missing.isEmpty()) {
-                throw new IllegalArgumentException("the archive lacks the topics " + missing);
-              }
-            });
+        .thenRun(() -> {
+          List<String> missing = only.stream().filter(topic -> !found.contains(topic)).toList();
+          if (!missing.isEmpty()) {
+            throw new IllegalArgumentException("the archive lacks the topics " + missing);
+          }
+        });
   }
 
   private CompletableFuture<Optional<BlockStream.Reader>> readBlock(
@@ -112,17 +111,13 @@ final class TopicRestore {
   /** Leaves out the messages that still wait, so that a repeated restore does not double them. */
   private CompletableFuture<Void> schedule(BrokerCommand.Schedule saved) {
     return findDelayedEnd(saved.topic())
-        .thenCompose(
-            found ->
-                adminClient
-                    .node()
-                    .read(machine -> absentOf(saved, machine.core()), Read.LINEARIZABLE))
-        .thenCompose(
-            absent ->
-                absent.isEmpty()
-                    ? CompletableFuture.allOf()
-                    : adminClient.load(
-                        new BrokerCommand.Schedule(saved.topic(), saved.stamp(), absent)));
+        .thenCompose(found ->
+            adminClient.node().read(machine -> absentOf(saved, machine.core()), Read.LINEARIZABLE))
+        .thenCompose(absent ->
+            absent.isEmpty()
+                ? CompletableFuture.allOf()
+                : adminClient.load(
+                    new BrokerCommand.Schedule(saved.topic(), saved.stamp(), absent)));
   }
 
   private CompletableFuture<Void> findDelayedEnd(String topic) {
@@ -136,18 +131,17 @@ final class TopicRestore {
     return adminClient
         .broker()
         .load(load)
-        .thenCompose(
-            outcomes -> {
-              if (outcomes.get(0) instanceof Outcome.Refused refused
-                  && refused.refusal().code() == Refusal.Code.FULL) {
-                return adminClient
-                    .status(load.topic())
-                    .thenCompose(full -> adminClient.each(full, this::widen))
-                    .thenCompose(done -> adminClient.load(load));
-              }
-              TopicAdminClient.requireDone(load, outcomes);
-              return CompletableFuture.allOf();
-            });
+        .thenCompose(outcomes -> {
+          if (outcomes.get(0) instanceof Outcome.Refused refused
+              && refused.refusal().code() == Refusal.Code.FULL) {
+            return adminClient
+                .status(load.topic())
+                .thenCompose(full -> adminClient.each(full, this::widen))
+                .thenCompose(done -> adminClient.load(load));
+          }
+          TopicAdminClient.requireDone(load, outcomes);
+          return CompletableFuture.allOf();
+        });
   }
 
   private CompletableFuture<Void> widen(TopicStatus topic) {
@@ -239,20 +233,19 @@ final class TopicRestore {
   private CompletableFuture<Void> rewind(BrokerCommand.Seek saved) {
     return adminClient
         .status(saved.topic())
-        .thenCompose(
-            topics -> {
-              List<Long> present =
-                  topics.stream()
-                      .flatMap(topic -> Stream.ofNullable(topic.groups().get(saved.group())))
-                      .flatMap(group -> TopicBackup.sequences(group).stream())
-                      .toList();
-              List<Long> earlier = new ArrayList<>(present);
-              for (int i = 0; i < Math.min(present.size(), saved.sequences().size()); i++) {
-                earlier.set(i, Math.min(present.get(i), saved.sequences().get(i)));
-              }
-              return earlier.equals(present)
-                  ? CompletableFuture.completedFuture(null)
-                  : adminClient.load(new BrokerCommand.Seek(saved.topic(), saved.group(), earlier));
-            });
+        .thenCompose(topics -> {
+          List<Long> present =
+              topics.stream()
+                  .flatMap(topic -> Stream.ofNullable(topic.groups().get(saved.group())))
+                  .flatMap(group -> TopicBackup.sequences(group).stream())
+                  .toList();
+          List<Long> earlier = new ArrayList<>(present);
+          for (int i = 0; i < Math.min(present.size(), saved.sequences().size()); i++) {
+            earlier.set(i, Math.min(present.get(i), saved.sequences().get(i)));
+          }
+          return earlier.equals(present)
+              ? CompletableFuture.completedFuture(null)
+              : adminClient.load(new BrokerCommand.Seek(saved.topic(), saved.group(), earlier));
+        });
   }
 }

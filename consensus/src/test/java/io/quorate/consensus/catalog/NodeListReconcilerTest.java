@@ -149,13 +149,12 @@ class NodeListReconcilerTest {
       String from, String to, String down, int seconds, String expected) {
     List<ListedNode> listed =
         nodes(to).stream()
-            .map(
-                id ->
-                    new ListedNode(
-                        id,
-                        Optional.empty(),
-                        Optional.of("de".contains(id.value()) ? "west" : "east"),
-                        new TreeMap<>()))
+            .map(id ->
+                new ListedNode(
+                    id,
+                    Optional.empty(),
+                    Optional.of("de".contains(id.value()) ? "west" : "east"),
+                    new TreeMap<>()))
             .toList();
 
     assertThat(

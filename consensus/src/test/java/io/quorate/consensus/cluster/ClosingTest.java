@@ -53,12 +53,11 @@ class ClosingTest {
     // The hook is older than the store and the lock that it uses.
     cluster
         .environment()
-        .onClose(
-            () -> {
-              readyPage.set(Admin.of(cluster.environment()).page("/ready").join().status());
-              closing.complete(null);
-              return opened.join().put("hook", lock.join().isHeld() ? 1L : 0L);
-            });
+        .onClose(() -> {
+          readyPage.set(Admin.of(cluster.environment()).page("/ready").join().status());
+          closing.complete(null);
+          return opened.join().put("hook", lock.join().isHeld() ? 1L : 0L);
+        });
     ShardedStore<String, Long> store = done(cluster);
     opened.complete(store);
     cluster.ready().join();

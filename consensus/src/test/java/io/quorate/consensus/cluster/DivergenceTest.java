@@ -332,17 +332,15 @@ class DivergenceTest {
     RandomGenerator random = nodes.simulation.random("upgrade");
     Map<String, Set<String>> holders = new TreeMap<>();
     List<String> reads = new ArrayList<>();
-    nodes.simulation.check(
-        () ->
-            machines.forEach(
-                (name, diary) -> {
-                  // A replica has passed through all prefixes of its text.
-                  String text = diary.text;
-                  while (holders.computeIfAbsent(text, any -> new TreeSet<>()).add(name)
-                      && !text.isEmpty()) {
-                    text = text.substring(0, text.lastIndexOf(';', text.length() - 2) + 1);
-                  }
-                }));
+    nodes.simulation.check(() ->
+        machines.forEach((name, diary) -> {
+          // A replica has passed through all prefixes of its text.
+          String text = diary.text;
+          while (holders.computeIfAbsent(text, any -> new TreeSet<>()).add(name)
+              && !text.isEmpty()) {
+            text = text.substring(0, text.lastIndexOf(';', text.length() - 2) + 1);
+          }
+        }));
     List<String> remaining = new ArrayList<>(ALL);
     int commands = 0;
     for (int phase = 0; phase <= ALL.size(); phase++) {

@@ -387,10 +387,8 @@ class LockedWorkTest {
                   CompletableFuture<Void> files = CompletableFuture.completedFuture(null);
                   for (int file = 0; file < 10; file++) {
                     files =
-                        files.thenCompose(
-                            before ->
-                                gpus("a")
-                                    .withPermits(1, HOUR, gpu -> after(Duration.ofMillis(300))));
+                        files.thenCompose(before ->
+                            gpus("a").withPermits(1, HOUR, gpu -> after(Duration.ofMillis(300))));
                   }
                   return files;
                 });
@@ -445,12 +443,10 @@ class LockedWorkTest {
     CompletableFuture<Void> loop = CompletableFuture.completedFuture(null);
     for (int payment = 0; payment < 10; payment++) {
       loop =
-          loop.thenCompose(
-              before ->
-                  payouts.withLock(
-                      HOUR,
-                      held ->
-                          held.lost().acceptEither(after(Duration.ofMillis(2_500)), either -> {})));
+          loop.thenCompose(before ->
+              payouts.withLock(
+                  HOUR,
+                  held -> held.lost().acceptEither(after(Duration.ofMillis(2_500)), either -> {})));
     }
     nodes.pass(1);
 

@@ -69,24 +69,22 @@ final class CoordinationCampaign implements AutoCloseable {
     random = group.random();
     work = maker.apply(simulation);
     RaftOptions options = RaftOptions.defaults().withOperationTimeout(Duration.ofSeconds(2));
-    MEMBERS.forEach(
-        id ->
-            group.add(
+    MEMBERS.forEach(id ->
+        group.add(
+            id,
+            environment -> {
+              connect(environment);
+              return Coordination.open(Raft.open(environment, options), MEMBERS);
+            }));
+    nodes.addAll(group.nodes());
+    GUESTS.forEach(id ->
+        nodes.add(
+            simulation.node(
                 id,
                 environment -> {
                   connect(environment);
-                  return Coordination.open(Raft.open(environment, options), MEMBERS);
-                }));
-    nodes.addAll(group.nodes());
-    GUESTS.forEach(
-        id ->
-            nodes.add(
-                simulation.node(
-                    id,
-                    environment -> {
-                      connect(environment);
-                      return Coordination.remote(environment, MEMBERS);
-                    })));
+                  return Coordination.remote(environment, MEMBERS);
+                })));
     actions = new int[nodes.size()];
   }
 

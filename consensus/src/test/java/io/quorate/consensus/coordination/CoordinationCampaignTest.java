@@ -90,11 +90,10 @@ class CoordinationCampaignTest {
       return store
           .put("key" + random.nextInt(4), name)
           .thenCompose(version -> store.scanAll(100, Read.LINEARIZABLE))
-          .thenAccept(
-              scan ->
-                  scan.items().stream()
-                      .filter(item -> !item.value().equals(name))
-                      .forEach(item -> foreign.add(item.key())));
+          .thenAccept(scan ->
+              scan.items().stream()
+                  .filter(item -> !item.value().equals(name))
+                  .forEach(item -> foreign.add(item.key())));
     }
 
     @Override
@@ -140,15 +139,14 @@ class CoordinationCampaignTest {
     private CompletableFuture<Long> add(SharedCounter counter) {
       return counter
           .add(1)
-          .whenComplete(
-              (sum, error) -> {
-                if (error == null) {
-                  least++;
-                  assertThat(sums.add(sum)).as("sum " + sum + " is new").isTrue();
-                } else if (FailureInspector.cause(error) instanceof RefusedException) {
-                  most--;
-                }
-              });
+          .whenComplete((sum, error) -> {
+            if (error == null) {
+              least++;
+              assertThat(sums.add(sum)).as("sum " + sum + " is new").isTrue();
+            } else if (FailureInspector.cause(error) instanceof RefusedException) {
+              most--;
+            }
+          });
     }
 
     @Override
@@ -261,25 +259,24 @@ class CoordinationCampaignTest {
       return shared
           .semaphore("gpus", 5, Duration.ofSeconds(1))
           .acquire(count, Duration.ofSeconds(5))
-          .thenCompose(
-              found -> {
-                CompletableFuture<Void> released = new CompletableFuture<>();
-                Kept held = found.orElse(null);
-                if (held == null) {
+          .thenCompose(found -> {
+            CompletableFuture<Void> released = new CompletableFuture<>();
+            Kept held = found.orElse(null);
+            if (held == null) {
+              released.complete(null);
+              return released;
+            }
+            if (held.isKept()) {
+              holders.add(process, held::isKept, count);
+            }
+            simulation.at(
+                Duration.ofMillis(random.nextInt(60)),
+                () -> {
+                  held.close();
                   released.complete(null);
-                  return released;
-                }
-                if (held.isKept()) {
-                  holders.add(process, held::isKept, count);
-                }
-                simulation.at(
-                    Duration.ofMillis(random.nextInt(60)),
-                    () -> {
-                      held.close();
-                      released.complete(null);
-                    });
-                return released;
-              });
+                });
+            return released;
+          });
     }
 
     @Override
@@ -304,26 +301,25 @@ class CoordinationCampaignTest {
       processes.add(process);
       DistributedLock lock = shared.lock("job", Duration.ofSeconds(1));
       return lock.acquire(Duration.ofSeconds(5))
-          .thenCompose(
-              found -> {
-                CompletableFuture<Void> released = new CompletableFuture<>();
-                DistributedLock.Held held = found.orElse(null);
-                if (held == null) {
+          .thenCompose(found -> {
+            CompletableFuture<Void> released = new CompletableFuture<>();
+            DistributedLock.Held held = found.orElse(null);
+            if (held == null) {
+              released.complete(null);
+              return released;
+            }
+            if (held.isHeld()) {
+              holders.add(process, held::isHeld, 1);
+              holders.checkToken(held.fencingToken());
+            }
+            simulation.at(
+                Duration.ofMillis(30),
+                () -> {
+                  held.close();
                   released.complete(null);
-                  return released;
-                }
-                if (held.isHeld()) {
-                  holders.add(process, held::isHeld, 1);
-                  holders.checkToken(held.fencingToken());
-                }
-                simulation.at(
-                    Duration.ofMillis(30),
-                    () -> {
-                      held.close();
-                      released.complete(null);
-                    });
-                return released;
-              });
+                });
+            return released;
+          });
     }
 
     @Override
@@ -339,11 +335,10 @@ class CoordinationCampaignTest {
       List<Process> served = new ArrayList<>();
       for (Process process : alive) {
         request(process)
-            .thenAccept(
-                held -> {
-                  served.add(process);
-                  held.orElseThrow().close();
-                });
+            .thenAccept(held -> {
+              served.add(process);
+              held.orElseThrow().close();
+            });
         simulation.run(Duration.ofMillis(500));
       }
       first.close();

@@ -142,11 +142,10 @@ class CoordinationLifecycleTest {
   @Test
   void a_run_that_drains_does_not_wait_for_itself_and_is_the_last_run() {
     List<CompletableFuture<Void>> drains = new ArrayList<>();
-    startRun(
-        run -> {
-          drains.add(shared.drain());
-          simulation.takeTime(Duration.ofSeconds(5));
-        });
+    startRun(run -> {
+      drains.add(shared.drain());
+      simulation.takeTime(Duration.ofSeconds(5));
+    });
     simulation.run(SECOND);
     assertThat(drains.get(0)).isCompleted();
 

@@ -165,11 +165,10 @@ class CoordinationTest {
       SharedSemaphore others = members.get(count % 3).service().semaphore("gpus", 4);
       others
           .acquire(count, LIMIT)
-          .thenAccept(
-              held -> {
-                order.add(count);
-                simulation.at(Duration.ofMillis(50), held.orElseThrow()::close);
-              });
+          .thenAccept(held -> {
+            order.add(count);
+            simulation.at(Duration.ofMillis(50), held.orElseThrow()::close);
+          });
       simulation.run(Duration.ofMillis(100));
     }
     assertThat(order).isEmpty();
@@ -292,12 +291,11 @@ class CoordinationTest {
         await(node.service().get(0).lock("invoices").acquire(LIMIT)).orElseThrow();
     List<Boolean> heldAtEnd = new ArrayList<>();
     node.environment()
-        .onClose(
-            () -> {
-              heldAtEnd.add(held.isHeld());
-              held.close();
-              return CompletableFuture.completedFuture(null);
-            });
+        .onClose(() -> {
+          heldAtEnd.add(held.isHeld());
+          held.close();
+          return CompletableFuture.completedFuture(null);
+        });
     node.stop();
     simulation.run(Duration.ofSeconds(1));
 

@@ -160,12 +160,11 @@ final class NodeListCampaign implements AutoCloseable {
           default ->
               node.equals(other) ? list.add(node, timeout) : list.replace(node, other, timeout);
         };
-    changed.whenComplete(
-        (done, failure) -> {
-          if (failure != null) {
-            group.mayHaveTakenEffect(failure);
-          }
-        });
+    changed.whenComplete((done, failure) -> {
+      if (failure != null) {
+        group.mayHaveTakenEffect(failure);
+      }
+    });
   }
 
   private void write() {

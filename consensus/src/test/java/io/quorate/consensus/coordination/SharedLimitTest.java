@@ -298,11 +298,10 @@ class SharedLimitTest {
               limits
                   .get(process)
                   .acquire(1, Duration.ofMinutes(1))
-                  .thenRun(
-                      () -> {
-                        granted[process]++;
-                        use[process].run();
-                      });
+                  .thenRun(() -> {
+                    granted[process]++;
+                    use[process].run();
+                  });
       use[i].run();
       use[i].run();
     }

@@ -196,20 +196,19 @@ class DistributedLockTest {
   private void work(int node, int[] turns, int[] refusals) {
     lock(node, Duration.ofSeconds(10))
         .acquire(Duration.ofSeconds(5))
-        .thenAccept(
-            held -> {
-              if (held.isEmpty()) {
-                refusals[node]++;
-                return;
-              }
-              turns[node]++;
-              simulation.at(
-                  Duration.ofMillis(20),
-                  () -> {
-                    held.get().close();
-                    work(node, turns, refusals);
-                  });
-            });
+        .thenAccept(held -> {
+          if (held.isEmpty()) {
+            refusals[node]++;
+            return;
+          }
+          turns[node]++;
+          simulation.at(
+              Duration.ofMillis(20),
+              () -> {
+                held.get().close();
+                work(node, turns, refusals);
+              });
+        });
   }
 
   @Test

@@ -161,10 +161,9 @@ class ContainmentTest {
     simulation.await(submit(0, "x"), LIMIT);
     List<RaftStatus> heard = new ArrayList<>();
     node(0)
-        .listen(
-            status -> {
-              throw new LinkageError("a listener's own mistake");
-            });
+        .listen(status -> {
+          throw new LinkageError("a listener's own mistake");
+        });
     var second = node(0).listen(heard::add);
     simulation.run(Duration.ofMillis(100));
 

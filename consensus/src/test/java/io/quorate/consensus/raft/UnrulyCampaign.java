@@ -106,10 +106,9 @@ final class UnrulyCampaign {
                 new Unruly(environment, () -> group.isStorming() ? accidents : 0),
                 Codec.STRING,
                 RESULTS);
-    node.listen(
-        status -> {
-          throw new LinkageError("a listener's own mistake");
-        });
+    node.listen(status -> {
+      throw new LinkageError("a listener's own mistake");
+    });
     // Throws exceptions and errors, and blocks for seconds.
     node.listen(misbehaviour.consumer(status -> {}));
     // A caller that waited here would wait for ever.
@@ -225,14 +224,13 @@ final class UnrulyCampaign {
         throw new AssertionError(command + " was applied twice");
       }
     }
-    told.forEach(
-        (command, outcome) -> {
-          if (outcome == Told.APPLIED && !once.contains(command)) {
-            throw new AssertionError(command + " was acknowledged and is lost");
-          }
-          if (outcome == Told.REFUSED && once.contains(command)) {
-            throw new AssertionError(command + " was refused and is applied all the same");
-          }
-        });
+    told.forEach((command, outcome) -> {
+      if (outcome == Told.APPLIED && !once.contains(command)) {
+        throw new AssertionError(command + " was acknowledged and is lost");
+      }
+      if (outcome == Told.REFUSED && once.contains(command)) {
+        throw new AssertionError(command + " was refused and is applied all the same");
+      }
+    });
   }
 }

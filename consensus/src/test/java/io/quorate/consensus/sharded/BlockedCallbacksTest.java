@@ -69,11 +69,10 @@ class BlockedCallbacksTest {
     for (int i = 0; i < 2_000; i++) {
       environment
           .callbackExecutor()
-          .execute(
-              () -> {
-                blocked.countDown();
-                block();
-              });
+          .execute(() -> {
+            blocked.countDown();
+            block();
+          });
     }
     blocked.await();
 
@@ -94,12 +93,10 @@ class BlockedCallbacksTest {
   void more_functions_than_threads_may_wait_for_callbacks_of_their_reads() {
     List<CompletableFuture<Boolean>> calls =
         IntStream.range(0, 1_500)
-            .mapToObj(
-                i ->
-                    store.transact(
-                        tx ->
-                            CompletableFuture.completedFuture(
-                                tx.get("key-" + i).thenApply(Optional::isEmpty).join())))
+            .mapToObj(i ->
+                store.transact(tx ->
+                    CompletableFuture.completedFuture(
+                        tx.get("key-" + i).thenApply(Optional::isEmpty).join())))
             .toList();
 
     assertThat(calls).allMatch(CompletableFuture::join);

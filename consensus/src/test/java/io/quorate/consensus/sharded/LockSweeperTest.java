@@ -47,10 +47,9 @@ class LockSweeperTest {
     assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isLock)).isEmpty();
     assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isValue))
         .isNotEmpty()
-        .satisfies(
-            all ->
-                assertThat(all.stream().mapToLong(item -> Codec.LONG.decode(item.value())).sum())
-                    .isZero());
+        .satisfies(all ->
+            assertThat(all.stream().mapToLong(item -> Codec.LONG.decode(item.value())).sum())
+                .isZero());
   }
 
   /** Stores a lock as a caller without heartbeats does, and returns its shard. */

@@ -101,25 +101,22 @@ class MovingShardsTest {
     String key = "count-" + counter;
     store
         .get(key)
-        .thenCompose(
-            found -> {
-              long next = found.map(Versioned::value).orElse(0L) + 1;
-              possible[counter] = Math.max(possible[counter], next);
-              return (found.isEmpty()
-                      ? store.putIfAbsent(key, next)
-                      : store.compareAndSet(key, found.get().version(), next))
-                  .thenAccept(
-                      written ->
-                          written.ifPresent(
-                              version -> confirmed[counter] = Math.max(confirmed[counter], next)));
-            })
+        .thenCompose(found -> {
+          long next = found.map(Versioned::value).orElse(0L) + 1;
+          possible[counter] = Math.max(possible[counter], next);
+          return (found.isEmpty()
+                  ? store.putIfAbsent(key, next)
+                  : store.compareAndSet(key, found.get().version(), next))
+              .thenAccept(written ->
+                  written.ifPresent(
+                      version -> confirmed[counter] = Math.max(confirmed[counter], next)));
+        })
         // A counter goes on after a failure: its next read shows what happened.
-        .whenComplete(
-            (done, failure) ->
-                nodes
-                    .get(6)
-                    .environment()
-                    .eventLoop("counts")
-                    .schedule(PAUSE_NANOS, () -> count(store, counter)));
+        .whenComplete((done, failure) ->
+            nodes
+                .get(6)
+                .environment()
+                .eventLoop("counts")
+                .schedule(PAUSE_NANOS, () -> count(store, counter)));
   }
 }

@@ -103,15 +103,14 @@ final class ShardCluster implements AutoCloseable {
   /** Moves 1 between two keys, which count as 0 without a value. */
   static CompletableFuture<Void> transfer(
       ShardedStore<String, Long> store, String from, String to) {
-    return store.transact(
-        tx ->
-            tx.get(from)
-                .thenAcceptBoth(
-                    tx.get(to),
-                    (source, target) -> {
-                      tx.put(from, source.orElse(0L) - 1);
-                      tx.put(to, target.orElse(0L) + 1);
-                    }));
+    return store.transact(tx ->
+        tx.get(from)
+            .thenAcceptBoth(
+                tx.get(to),
+                (source, target) -> {
+                  tx.put(from, source.orElse(0L) - 1);
+                  tx.put(to, target.orElse(0L) + 1);
+                }));
   }
 
   ShardedStore<String, Long> store(int node) {

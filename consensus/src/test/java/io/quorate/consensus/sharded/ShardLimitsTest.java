@@ -67,11 +67,10 @@ class ShardLimitsTest {
       CompletableFuture<?> large =
           cluster
               .store(0)
-              .transact(
-                  tx -> {
-                    IntStream.range(0, 400).forEach(i -> tx.put(i + "k".repeat(100), 1L));
-                    return CompletableFuture.completedFuture(true);
-                  });
+              .transact(tx -> {
+                IntStream.range(0, 400).forEach(i -> tx.put(i + "k".repeat(100), 1L));
+                return CompletableFuture.completedFuture(true);
+              });
 
       assertThatThrownBy(() -> cluster.await(large)).hasMessageContaining("in all shards");
     }
@@ -128,15 +127,14 @@ class ShardLimitsTest {
 
   /** Ignores failed reads, as a careless function would. */
   private static CompletableFuture<?> readAndWrite(ShardedStore<String, Long> store, int keys) {
-    return store.transact(
-        tx -> {
-          tx.put("written", 1L);
-          return CompletableFuture.allOf(
-                  IntStream.range(0, keys)
-                      .mapToObj(i -> tx.get("key-" + i))
-                      .toArray(CompletableFuture[]::new))
-              .exceptionally(ignored -> null);
-        });
+    return store.transact(tx -> {
+      tx.put("written", 1L);
+      return CompletableFuture.allOf(
+              IntStream.range(0, keys)
+                  .mapToObj(i -> tx.get("key-" + i))
+                  .toArray(CompletableFuture[]::new))
+          .exceptionally(ignored -> null);
+    });
   }
 
   @Test

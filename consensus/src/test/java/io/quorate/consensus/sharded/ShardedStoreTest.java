@@ -275,9 +275,8 @@ class ShardedStoreTest {
   void a_name_must_leave_room_for_the_numbers_of_shards() {
     Environment environment = nodes.get(4).environment();
 
-    assertThatThrownBy(
-            () ->
-                ShardedStore.remote(environment, "a".repeat(59), item(), Codec.STRING, Codec.LONG))
+    assertThatThrownBy(() ->
+            ShardedStore.remote(environment, "a".repeat(59), item(), Codec.STRING, Codec.LONG))
         .hasMessage("name must have at most 58 characters, had 59");
   }
 

@@ -107,15 +107,14 @@ final class TransactionCampaign {
             simulation.at(pause, () -> next(caller));
           }
         };
-    done.whenComplete(
-        (result, failure) -> {
-          if (failure == null) {
-            call.returned(simulation.nowNanos());
-          } else if (FailureInspector.cause(failure) instanceof RefusedException) {
-            call.hadNoEffect();
-          }
-          goOn.run();
-        });
+    done.whenComplete((result, failure) -> {
+      if (failure == null) {
+        call.returned(simulation.nowNanos());
+      } else if (FailureInspector.cause(failure) instanceof RefusedException) {
+        call.hadNoEffect();
+      }
+      goOn.run();
+    });
     // The answer of a caller that has crashed never comes.
     simulation.at(Duration.ofSeconds(12), goOn);
   }
@@ -138,21 +137,19 @@ final class TransactionCampaign {
       ShardedStore<String, Long> store, SerialOrder.Call call, String key) {
     return store
         .get(key)
-        .thenCompose(
-            found -> {
-              call.read(key, found.map(is -> is.value()).orElse(0L));
-              long value = ++values;
-              call.write(key, value);
-              return found.isPresent()
-                  ? store.compareAndSet(key, found.get().version(), value)
-                  : store.putIfAbsent(key, value);
-            })
-        .thenAccept(
-            version -> {
-              if (version.isEmpty()) {
-                throw new RefusedException("another write came first");
-              }
-            });
+        .thenCompose(found -> {
+          call.read(key, found.map(is -> is.value()).orElse(0L));
+          long value = ++values;
+          call.write(key, value);
+          return found.isPresent()
+              ? store.compareAndSet(key, found.get().version(), value)
+              : store.putIfAbsent(key, value);
+        })
+        .thenAccept(version -> {
+          if (version.isEmpty()) {
+            throw new RefusedException("another write came first");
+          }
+        });
   }
 
   /** Reads {@code count} neighbouring keys, and replaces some of their values. */
@@ -160,27 +157,26 @@ final class TransactionCampaign {
       ShardedStore<String, Long> store, SerialOrder.Call call, int count, boolean readOnly) {
     int first = random.nextInt(keys);
     int written = readOnly ? 0 : 1 + random.nextInt(count);
-    return store.transact(
-        tx -> {
-          call.begin();
-          CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
-          for (int i = 0; i < count; i++) {
-            String key = "key-" + (first + i) % keys;
-            boolean writes = i < written;
-            all =
-                all.thenCombine(
-                    tx.get(key),
-                    (before, found) -> {
-                      call.read(key, found.orElse(0L));
-                      if (writes) {
-                        long value = ++values;
-                        call.write(key, value);
-                        tx.put(key, value);
-                      }
-                      return true;
-                    });
-          }
-          return all;
-        });
+    return store.transact(tx -> {
+      call.begin();
+      CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
+      for (int i = 0; i < count; i++) {
+        String key = "key-" + (first + i) % keys;
+        boolean writes = i < written;
+        all =
+            all.thenCombine(
+                tx.get(key),
+                (before, found) -> {
+                  call.read(key, found.orElse(0L));
+                  if (writes) {
+                    long value = ++values;
+                    call.write(key, value);
+                    tx.put(key, value);
+                  }
+                  return true;
+                });
+      }
+      return all;
+    });
   }
 }

@@ -52,19 +52,18 @@ class TransactionCommitterTest {
 
   private static CompletableFuture<Boolean> transfer(
       ShardedStore<String, Long> store, String from, String to, long amount) {
-    return store.transact(
-        tx ->
-            tx.get(from)
-                .thenCombine(
-                    tx.get(to),
-                    (source, target) -> {
-                      if (source.orElse(0L) < amount) {
-                        return false;
-                      }
-                      tx.put(from, source.get() - amount);
-                      tx.put(to, target.orElse(0L) + amount);
-                      return true;
-                    }));
+    return store.transact(tx ->
+        tx.get(from)
+            .thenCombine(
+                tx.get(to),
+                (source, target) -> {
+                  if (source.orElse(0L) < amount) {
+                    return false;
+                  }
+                  tx.put(from, source.get() - amount);
+                  tx.put(to, target.orElse(0L) + amount);
+                  return true;
+                }));
   }
 
   @Test
@@ -104,14 +103,12 @@ class TransactionCommitterTest {
         cluster.await(
             cluster
                 .store(0)
-                .transact(
-                    tx -> {
-                      kept.add(tx);
-                      tx.put("ada", 1L);
-                      tx.delete("bob");
-                      return tx.get("ada")
-                          .thenCombine(tx.get("bob"), (ada, bob) -> List.of(ada, bob));
-                    }));
+                .transact(tx -> {
+                  kept.add(tx);
+                  tx.put("ada", 1L);
+                  tx.delete("bob");
+                  return tx.get("ada").thenCombine(tx.get("bob"), (ada, bob) -> List.of(ada, bob));
+                }));
 
     assertThat(seen).containsExactly(Optional.of(1L), Optional.empty());
     assertThatThrownBy(() -> kept.get(0).put("ada", 2L)).isInstanceOf(IllegalStateException.class);
@@ -124,11 +121,10 @@ class TransactionCommitterTest {
     CompletableFuture<Object> failed =
         cluster
             .store(0)
-            .transact(
-                tx -> {
-                  tx.put("ada", 0L);
-                  throw new IllegalStateException("no");
-                });
+            .transact(tx -> {
+              tx.put("ada", 0L);
+              throw new IllegalStateException("no");
+            });
 
     assertThatThrownBy(() -> cluster.await(failed)).hasRootCauseMessage("no");
     assertThat(balance(1, "ada")).isEqualTo(5);
@@ -143,15 +139,13 @@ class TransactionCommitterTest {
       CompletableFuture<Long> sum =
           cluster
               .store(1)
-              .transact(
-                  tx ->
-                      tx.get("ada")
-                          .thenCompose(ada -> tx.get("bob").thenApply(bob -> ada.get() + bob.get()))
-                          .thenCompose(two -> tx.get("cyd").thenApply(cyd -> two + cyd.get()))
-                          .thenCompose(three -> tx.get("dan").thenApply(dan -> three + dan.get()))
-                          .thenCompose(four -> tx.get("eve").thenApply(eve -> four + eve.get()))
-                          .thenCompose(
-                              five -> tx.get("fay").thenApply(fay -> sum(five + fay.get()))));
+              .transact(tx ->
+                  tx.get("ada")
+                      .thenCompose(ada -> tx.get("bob").thenApply(bob -> ada.get() + bob.get()))
+                      .thenCompose(two -> tx.get("cyd").thenApply(cyd -> two + cyd.get()))
+                      .thenCompose(three -> tx.get("dan").thenApply(dan -> three + dan.get()))
+                      .thenCompose(four -> tx.get("eve").thenApply(eve -> four + eve.get()))
+                      .thenCompose(five -> tx.get("fay").thenApply(fay -> sum(five + fay.get()))));
       sum.thenAccept(sums::add);
       cluster.simulation.run(Duration.ofMillis(50));
     }
@@ -333,14 +327,13 @@ class TransactionCommitterTest {
     CompletableFuture<Boolean> large =
         cluster
             .store(0)
-            .transact(
-                tx -> {
-                  tx.put(groups.get(0), 1L);
-                  for (int i = 0; i < 45; i++) {
-                    tx.put(groups.get(1) + i + "k".repeat(10_000), 1L);
-                  }
-                  return CompletableFuture.completedFuture(true);
-                });
+            .transact(tx -> {
+              tx.put(groups.get(0), 1L);
+              for (int i = 0; i < 45; i++) {
+                tx.put(groups.get(1) + i + "k".repeat(10_000), 1L);
+              }
+              return CompletableFuture.completedFuture(true);
+            });
 
     assertThatThrownBy(() -> cluster.await(large))
         .hasCauseInstanceOf(IllegalArgumentException.class)
@@ -393,13 +386,12 @@ class TransactionCommitterTest {
       groups.forEach(group -> cluster.await(client.service().delete(group)));
       client
           .service()
-          .transact(
-              tx -> {
-                for (int key = 0; key < 200; key++) {
-                  tx.put(groups.get(key % 2) + "-" + key, 1L);
-                }
-                return CompletableFuture.completedFuture(true);
-              });
+          .transact(tx -> {
+            for (int key = 0; key < 200; key++) {
+              tx.put(groups.get(key % 2) + "-" + key, 1L);
+            }
+            return CompletableFuture.completedFuture(true);
+          });
       cluster.simulation.run(Duration.ofMillis(1 + 2 * i));
       client.crash();
       cluster.simulation.run(Duration.ofSeconds(1));
@@ -447,13 +439,12 @@ class TransactionCommitterTest {
     CompletableFuture<Void> conflicting =
         cluster
             .store(0)
-            .transact(
-                tx -> {
-                  runs[0]++;
-                  return tx.get("ada")
-                      .thenCompose(ada -> cluster.store(1).put("ada", 1L))
-                      .thenAccept(version -> tx.put("bob", 1L));
-                });
+            .transact(tx -> {
+              runs[0]++;
+              return tx.get("ada")
+                  .thenCompose(ada -> cluster.store(1).put("ada", 1L))
+                  .thenAccept(version -> tx.put("bob", 1L));
+            });
     cluster.simulation.runUntil(() -> runs[0] == 1, ShardCluster.LIMIT);
 
     conflicting.cancel(false);
@@ -516,14 +507,12 @@ class TransactionCommitterTest {
       ShardedStore<String, Long> store, String from, String to, boolean[] ended) {
     if (!ended[0]) {
       store
-          .transact(
-              tx ->
-                  tx.get(from)
-                      .thenAccept(
-                          found -> {
-                            tx.put(to, found.orElseThrow());
-                            tx.delete(from);
-                          }))
+          .transact(tx ->
+              tx.get(from)
+                  .thenAccept(found -> {
+                    tx.put(to, found.orElseThrow());
+                    tx.delete(from);
+                  }))
           .thenRun(() -> move(store, to, from, ended));
     }
   }
@@ -540,21 +529,18 @@ class TransactionCommitterTest {
     CompletableFuture<Long> sum =
         cluster
             .store(0)
-            .transact(
-                tx -> {
-                  CompletableFuture<Long> all = CompletableFuture.completedFuture(0L);
-                  for (String name : NAMES) {
-                    all =
-                        all.thenCompose(
-                            before ->
-                                tx.get(name).thenApply(found -> before + found.orElseThrow()));
-                  }
-                  return all.thenApply(
-                      total -> {
-                        tx.put("sum", total);
-                        return total;
-                      });
-                });
+            .transact(tx -> {
+              CompletableFuture<Long> all = CompletableFuture.completedFuture(0L);
+              for (String name : NAMES) {
+                all =
+                    all.thenCompose(
+                        before -> tx.get(name).thenApply(found -> before + found.orElseThrow()));
+              }
+              return all.thenApply(total -> {
+                tx.put("sum", total);
+                return total;
+              });
+            });
 
     assertThat(cluster.await(sum)).isPositive();
     ended[0] = true;
@@ -603,13 +589,12 @@ class TransactionCommitterTest {
     cluster.await(
         cluster
             .store(2)
-            .transact(
-                tx -> {
-                  tx.put("ada", 1L);
-                  tx.put("bob", 2L);
-                  tx.put("a/1", 3L);
-                  return CompletableFuture.completedFuture(true);
-                }));
+            .transact(tx -> {
+              tx.put("ada", 1L);
+              tx.put("bob", 2L);
+              tx.put("a/1", 3L);
+              return CompletableFuture.completedFuture(true);
+            }));
     cluster.simulation.run(Duration.ofSeconds(5));
     watch.close();
     cluster.await(cluster.store(0).delete("bob"));

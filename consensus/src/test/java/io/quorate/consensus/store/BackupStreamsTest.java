@@ -61,11 +61,10 @@ class BackupStreamsTest {
     CompletableFuture<Void> release = new CompletableFuture<>();
     CompletableFuture<Long> waiting =
         store.backup(
-            stream(
-                () -> {
-                  writing.complete(null);
-                  release.join();
-                }));
+            stream(() -> {
+              writing.complete(null);
+              release.join();
+            }));
     writing.get();
 
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();

@@ -58,15 +58,14 @@ class DiskSpaceTest {
             environment -> {
               MemoryBudget.limit(environment, onDisk ? 64 * MIB : 1_024 * MIB);
               return IntStream.range(0, stores)
-                  .mapToObj(
-                      i ->
-                          ConsistentStore.open(
-                              Raft.open(environment),
-                              "store-" + i,
-                              List.of(ID),
-                              Codec.STRING,
-                              Codec.BYTES,
-                              new StoreOptions(onDisk)))
+                  .mapToObj(i ->
+                      ConsistentStore.open(
+                          Raft.open(environment),
+                          "store-" + i,
+                          List.of(ID),
+                          Codec.STRING,
+                          Codec.BYTES,
+                          new StoreOptions(onDisk)))
                   .toList();
             });
   }

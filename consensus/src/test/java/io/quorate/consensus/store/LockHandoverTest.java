@@ -56,11 +56,10 @@ class LockHandoverTest {
 
   private static CompletableFuture<?> holdOnce(ContendedStore store, int node, List<Long> tokens) {
     return request(store, node)
-        .thenAccept(
-            held -> {
-              tokens.add(held.orElseThrow().fencingToken());
-              held.orElseThrow().close();
-            });
+        .thenAccept(held -> {
+          tokens.add(held.orElseThrow().fencingToken());
+          held.orElseThrow().close();
+        });
   }
 
   @ParameterizedTest

@@ -439,11 +439,10 @@ class OutsideTest {
     for (String name : names) {
       lock(guest(name).service(), name)
           .acquire(LIMIT)
-          .thenAccept(
-              turn -> {
-                order.add(name);
-                simulation.at(Duration.ofMillis(10), turn.orElseThrow()::close);
-              });
+          .thenAccept(turn -> {
+            order.add(name);
+            simulation.at(Duration.ofMillis(10), turn.orElseThrow()::close);
+          });
       simulation.run(Duration.ofMillis(50));
     }
     leader.crash();

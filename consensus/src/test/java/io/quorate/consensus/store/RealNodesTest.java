@@ -60,11 +60,8 @@ class RealNodesTest {
 
     Files.move(directory.resolve("a"), directory.resolve("gone"));
 
-    assertThatThrownBy(
-            () ->
-                Stream.generate(() -> "w")
-                    .limit(3_000)
-                    .forEach(value -> await(store.put("k", value))))
+    assertThatThrownBy(() ->
+            Stream.generate(() -> "w").limit(3_000).forEach(value -> await(store.put("k", value))))
         .hasMessageContaining(directory.resolve("a").toString());
   }
 

@@ -225,9 +225,8 @@ final class RebuiltCampaign implements AutoCloseable {
                   store.put(key, value),
                   version -> Register.Output.done());
         };
-    done.whenComplete(
-        (result, error) ->
-            simulation.at(Duration.ofMillis(1 + random.nextInt(20)), () -> next(guest)));
+    done.whenComplete((result, error) ->
+        simulation.at(Duration.ofMillis(1 + random.nextInt(20)), () -> next(guest)));
   }
 
   private <T> CompletableFuture<T> call(
@@ -237,16 +236,15 @@ final class RebuiltCampaign implements AutoCloseable {
       Function<T, Register.Output> output) {
     Operation operation = new Operation("guest" + guest, input);
     pending.add(operation);
-    return future.whenComplete(
-        (result, error) -> {
-          pending.remove(operation);
-          if (error == null) {
-            answers++;
-            operation.call.returned(output.apply(result));
-          } else if (!group.mayHaveTakenEffect(error)) {
-            operation.call.hadNoEffect();
-          }
-        });
+    return future.whenComplete((result, error) -> {
+      pending.remove(operation);
+      if (error == null) {
+        answers++;
+        operation.call.returned(output.apply(result));
+      } else if (!group.mayHaveTakenEffect(error)) {
+        operation.call.hadNoEffect();
+      }
+    });
   }
 
   /** All disks are lost; the next cluster is empty, or begins with a backup of this one. */
@@ -277,9 +275,8 @@ final class RebuiltCampaign implements AutoCloseable {
       operation.call = history.invoke(operation.client, operation.input);
     }
     List<History<Register.Input, Register.Output>.Call> writes = new ArrayList<>();
-    content.forEach(
-        (key, value) ->
-            writes.add(history.invoke("backup", new Register.Write(key, Optional.of(value)))));
+    content.forEach((key, value) ->
+        writes.add(history.invoke("backup", new Register.Write(key, Optional.of(value)))));
     group.nodes().forEach(SimNode::restart);
     if (restored) {
       simulation.await(

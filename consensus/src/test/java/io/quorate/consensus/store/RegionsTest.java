@@ -53,18 +53,17 @@ class RegionsTest {
     ZONES.forEach(zone -> simulation.network().zone(zone, NodeId.of(zone)));
     nodes =
         IDS.stream()
-            .map(
-                id ->
-                    simulation.node(
-                        id,
-                        environment ->
-                            ConsistentStore.open(
-                                Raft.open(environment, options),
-                                "kv",
-                                IDS,
-                                Codec.STRING,
-                                Codec.BYTES,
-                                new StoreOptions(onDisk))))
+            .map(id ->
+                simulation.node(
+                    id,
+                    environment ->
+                        ConsistentStore.open(
+                            Raft.open(environment, options),
+                            "kv",
+                            IDS,
+                            Codec.STRING,
+                            Codec.BYTES,
+                            new StoreOptions(onDisk))))
             .toList();
   }
 
@@ -130,9 +129,8 @@ class RegionsTest {
     for (int i = 0; i < 50; i++) {
       simulation.run(Duration.ofMillis(70));
       assertThat(nodes)
-          .allMatch(
-              node ->
-                  RaftGroupHost.open(node.environment(), Optional.empty()).restingGroups() == 1);
+          .allMatch(node ->
+              RaftGroupHost.open(node.environment(), Optional.empty()).restingGroups() == 1);
     }
   }
 
@@ -226,13 +224,12 @@ class RegionsTest {
     long startNanos = simulation.nowNanos();
     store(0)
         .put("small", new byte[1])
-        .thenRun(
-            () -> {
-              millis.accept((simulation.nowNanos() - startNanos) / 1e6);
-              if (!done.getAsBoolean()) {
-                writeUntil(done, millis);
-              }
-            });
+        .thenRun(() -> {
+          millis.accept((simulation.nowNanos() - startNanos) / 1e6);
+          if (!done.getAsBoolean()) {
+            writeUntil(done, millis);
+          }
+        });
   }
 
   @Test

@@ -92,11 +92,8 @@ class StoreSweepTest {
           .forEach(item -> found.put(item.key(), item.value()));
 
       // A write without an answer may have taken effect; each value has the number of its write.
-      acknowledged.forEach(
-          (key, value) ->
-              assertThat(found.get(key))
-                  .as("call %s, %s", call, key)
-                  .isGreaterThanOrEqualTo(value));
+      acknowledged.forEach((key, value) ->
+          assertThat(found.get(key)).as("call %s, %s", call, key).isGreaterThanOrEqualTo(value));
       assertThat(found).hasSizeLessThanOrEqualTo(KEYS);
     }
   }

@@ -41,17 +41,16 @@ final class WatchedContent {
   private void scan(int gap) {
     store
         .scan("k", "l", 1_000, Read.LINEARIZABLE)
-        .whenComplete(
-            (scan, error) -> {
-              if (gap != gaps) {
-                return;
-              }
-              if (error != null) {
-                scan(gap);
-                return;
-              }
-              scan.items().forEach(item -> learn(item.key(), item.version(), item.value()));
-            });
+        .whenComplete((scan, error) -> {
+          if (gap != gaps) {
+            return;
+          }
+          if (error != null) {
+            scan(gap);
+            return;
+          }
+          scan.items().forEach(item -> learn(item.key(), item.version(), item.value()));
+        });
   }
 
   private void learn(String key, long version, String value) {

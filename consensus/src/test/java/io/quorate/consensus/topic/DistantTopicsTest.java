@@ -77,10 +77,9 @@ class DistantTopicsTest {
     }
     List<SimNode<ReplicatedTopics>> members =
         MEMBERS.stream()
-            .map(
-                id ->
-                    simulation.node(
-                        id, node -> ReplicatedTopics.open(Raft.open(connect(node)), "g", MEMBERS)))
+            .map(id ->
+                simulation.node(
+                    id, node -> ReplicatedTopics.open(Raft.open(connect(node)), "g", MEMBERS)))
             .toList();
     simulation.run(Duration.ofSeconds(3));
     Role role = origin == Origin.LEADER ? Role.LEADER : Role.FOLLOWER;

@@ -170,11 +170,10 @@ class RemoteTopicsTest {
 
   @Test
   void a_client_keeps_its_job_when_members_restart_from_their_snapshots() {
-    assertKeepsItsJobWhile(
-        node -> {
-          await(node.service().node().snapshot());
-          node.crash();
-        });
+    assertKeepsItsJobWhile(node -> {
+      await(node.service().node().snapshot());
+      node.crash();
+    });
   }
 
   @Test

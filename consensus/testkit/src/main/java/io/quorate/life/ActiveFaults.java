@@ -154,11 +154,10 @@ final class ActiveFaults<S> {
       }
     }
     return () ->
-        others.forEach(
-            other -> {
-              network.unblock(victim.id, other.id);
-              network.unblock(other.id, victim.id);
-            });
+        others.forEach(other -> {
+          network.unblock(victim.id, other.id);
+          network.unblock(other.id, victim.id);
+        });
   }
 
   private Runnable lose(SimulatedMachine<S> victim, double share) {

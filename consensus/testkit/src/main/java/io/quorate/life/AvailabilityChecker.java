@@ -85,25 +85,24 @@ final class AvailabilityChecker<S> {
   private void probe(SimulatedMachine<S> asked, long beganNanos) {
     asked
         .call(service -> site.application.probe(service, random).thenRun(() -> {}))
-        .whenComplete(
-            (done, failure) -> {
-              if (isStableSince(beganNanos)
-                  && asked.serves()
-                  && !site.leaving.contains(asked)
-                  && !site.isOverloaded()) {
-                answered++;
-                site.eventLog.count(failure == null ? "probe succeeded" : "probe failed");
-                if (failure != null) {
-                  failures.add(
-                      "at "
-                          + beganNanos / 1_000_000_000
-                          + " s on "
-                          + asked
-                          + ": "
-                          + FailureInspector.reason(failure));
-                }
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (isStableSince(beganNanos)
+              && asked.serves()
+              && !site.leaving.contains(asked)
+              && !site.isOverloaded()) {
+            answered++;
+            site.eventLog.count(failure == null ? "probe succeeded" : "probe failed");
+            if (failure != null) {
+              failures.add(
+                  "at "
+                      + beganNanos / 1_000_000_000
+                      + " s on "
+                      + asked
+                      + ": "
+                      + FailureInspector.reason(failure));
+            }
+          }
+        });
   }
 
   void requireAnswers() {

@@ -125,14 +125,13 @@ final class CallbackTracker<S> {
 
   /** Fails if a callback has only ever thrown. */
   void requireSuccess() {
-    lastFailures.forEach(
-        (title, reason) -> {
-          int failures = eventLog.occurrences().get(title + CoverageGaps.THREW);
-          if (failures >= MAX_FAILURES
-              && eventLog.occurrences().get(title + CoverageGaps.RETURNED) == 0) {
-            throw Check.WORK.violated(
-                "the " + title + " has failed in all " + failures + " calls: " + reason);
-          }
-        });
+    lastFailures.forEach((title, reason) -> {
+      int failures = eventLog.occurrences().get(title + CoverageGaps.THREW);
+      if (failures >= MAX_FAILURES
+          && eventLog.occurrences().get(title + CoverageGaps.RETURNED) == 0) {
+        throw Check.WORK.violated(
+            "the " + title + " has failed in all " + failures + " calls: " + reason);
+      }
+    });
   }
 }

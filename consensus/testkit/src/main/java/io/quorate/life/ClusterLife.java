@@ -73,31 +73,30 @@ public final class ClusterLife<S> {
     Objects.requireNonNull(open, "open");
     Objects.requireNonNull(work, "work");
     Objects.requireNonNull(invariant, "invariant");
-    return of(
-        life ->
-            new Application<S>() {
-              @Override
-              public S open(Cluster cluster) {
-                return open.apply(cluster);
-              }
+    return of(life ->
+        new Application<S>() {
+          @Override
+          public S open(Cluster cluster) {
+            return open.apply(cluster);
+          }
 
-              @Override
-              public CompletableFuture<?> work(S service, RandomGenerator random) {
-                return work.apply(service, random);
-              }
+          @Override
+          public CompletableFuture<?> work(S service, RandomGenerator random) {
+            return work.apply(service, random);
+          }
 
-              @Override
-              public CompletableFuture<?> check(S service) {
-                return life.isMixed()
-                    ? CompletableFuture.completedFuture(null)
-                    : invariant.apply(service);
-              }
+          @Override
+          public CompletableFuture<?> check(S service) {
+            return life.isMixed()
+                ? CompletableFuture.completedFuture(null)
+                : invariant.apply(service);
+          }
 
-              @Override
-              public CompletableFuture<?> checkRestored(S restored, long backupNanos) {
-                return check(restored);
-              }
-            });
+          @Override
+          public CompletableFuture<?> checkRestored(S restored, long backupNanos) {
+            return check(restored);
+          }
+        });
   }
 
   /**

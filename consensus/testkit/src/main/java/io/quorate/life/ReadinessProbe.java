@@ -28,16 +28,15 @@ final class ReadinessProbe {
     CompletableFuture.supplyAsync(
             () -> Admin.of(environment).page("/ready"), environment.callbackExecutor())
         .thenCompose(page -> page)
-        .whenComplete(
-            (page, failure) -> {
-              if (failure == null && page.status() == 200) {
-                wasReady = true;
-                attempts = 0;
-                reason = "no answer";
-              } else {
-                reason = failure == null ? page.body() : FailureInspector.reason(failure);
-              }
-            });
+        .whenComplete((page, failure) -> {
+          if (failure == null && page.status() == 200) {
+            wasReady = true;
+            attempts = 0;
+            reason = "no answer";
+          } else {
+            reason = failure == null ? page.body() : FailureInspector.reason(failure);
+          }
+        });
   }
 
   boolean isInService() {

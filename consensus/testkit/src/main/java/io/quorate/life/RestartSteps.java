@@ -39,9 +39,8 @@ final class RestartSteps<S> {
       // Only the old version is sure to have all that it needs during an update.
       List<SimulatedMachine<S>> others =
           site.serving().stream()
-              .filter(
-                  other ->
-                      other != machine && (!update || site.life.version(other.id) < site.version))
+              .filter(other ->
+                  other != machine && (!update || site.life.version(other.id) < site.version))
               .toList();
       if (!allowed) {
         site.eventLog.tell("the operator accepts an outage");

@@ -285,11 +285,10 @@ final class SimulatedSite<S> implements AutoCloseable {
     Map<SimulatedMachine<S>, CompletableFuture<Void>> open = new LinkedHashMap<>();
     nodes.forEach(machine -> open.put(machine, null));
     for (long pauseMillis = 500; ; pauseMillis = Math.min(10_000, 2 * pauseMillis)) {
-      open.replaceAll(
-          (machine, earlier) ->
-              machine.serves()
-                  ? machine.call(service -> request.apply(service).thenRun(() -> {}))
-                  : CompletableFuture.failedFuture(new RefusedException("it is not ready")));
+      open.replaceAll((machine, earlier) ->
+          machine.serves()
+              ? machine.call(service -> request.apply(service).thenRun(() -> {}))
+              : CompletableFuture.failedFuture(new RefusedException("it is not ready")));
       CompletableFuture<?> all =
           CompletableFuture.allOf(open.values().toArray(CompletableFuture<?>[]::new));
       within(Math.max(PROBE_SECONDS, seconds / 2), all::isDone);
@@ -320,12 +319,11 @@ final class SimulatedSite<S> implements AutoCloseable {
    */
   void check(List<SimulatedMachine<S>> nodes, Function<S, CompletableFuture<?>> check) {
     failure(nodes, 120 + burstRequests, check)
-        .ifPresent(
-            failure -> {
-              boolean unreachable = failure.getValue() instanceof OperationException;
-              eventLog.tell("the check on " + failure.getKey() + " has failed for two minutes");
-              throw Violation.of(failure.getValue(), unreachable ? Check.HONESTY : Check.DATA);
-            });
+        .ifPresent(failure -> {
+          boolean unreachable = failure.getValue() instanceof OperationException;
+          eventLog.tell("the check on " + failure.getKey() + " has failed for two minutes");
+          throw Violation.of(failure.getValue(), unreachable ? Check.HONESTY : Check.DATA);
+        });
   }
 
   void run(long millis) {

@@ -28,11 +28,10 @@ final class TargetedFaults<S> {
         shortlyAfter(CallbackTracker.Moment.LEASE, random)
             .or(site.callbacks::lastHolder)
             .filter(SimulatedMachine::runs);
-    holder.ifPresent(
-        victim -> {
-          site.eventLog.tell(victim + " has acquired a lease");
-          faults.strike(Step.PAUSE, victim, random.nextLong(13_000, 25_000), random);
-        });
+    holder.ifPresent(victim -> {
+      site.eventLog.tell(victim + " has acquired a lease");
+      faults.strike(Step.PAUSE, victim, random.nextLong(13_000, 25_000), random);
+    });
     return holder.isPresent();
   }
 

@@ -89,11 +89,10 @@ final class WriteLossTracker {
   private static boolean overlap(
       List<Period> periods, Durability level, long beganNanos, long acknowledgedNanos) {
     return periods.stream()
-        .anyMatch(
-            period ->
-                level.compareTo(period.strongest) <= 0
-                    && acknowledgedNanos >= period.fromNanos
-                    && beganNanos <= period.toNanos);
+        .anyMatch(period ->
+            level.compareTo(period.strongest) <= 0
+                && acknowledgedNanos >= period.fromNanos
+                && beganNanos <= period.toNanos);
   }
 
   /**

@@ -37,10 +37,8 @@ class BankTest {
 
   private static CompletableFuture<?> balanced(ShardedStore<String, Long> accounts) {
     return accounts
-        .transact(
-            tx ->
-                tx.get("ada")
-                    .thenCombine(tx.get("bob"), (ada, bob) -> ada.orElse(0L) + bob.orElse(0L)))
+        .transact(tx ->
+            tx.get("ada").thenCombine(tx.get("bob"), (ada, bob) -> ada.orElse(0L) + bob.orElse(0L)))
         .thenAccept(total -> assertThat(total).as("the total").isZero());
   }
 

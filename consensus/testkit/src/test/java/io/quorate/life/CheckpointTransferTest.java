@@ -46,12 +46,11 @@ class CheckpointTransferTest {
     shop.node("n1").stop();
     shop.restart("n3");
     CheckpointInfo fetched = shop.await(store("n3").latest()).orElseThrow();
-    contents.forEach(
-        (name, bytes) -> {
-          ByteArrayOutputStream out = new ByteArrayOutputStream();
-          shop.await(store("n3").read(fetched, name, out));
-          assertThat(out.toByteArray()).isEqualTo(bytes);
-        });
+    contents.forEach((name, bytes) -> {
+      ByteArrayOutputStream out = new ByteArrayOutputStream();
+      shop.await(store("n3").read(fetched, name, out));
+      assertThat(out.toByteArray()).isEqualTo(bytes);
+    });
   }
 
   @Test

@@ -139,36 +139,34 @@ class ClusterLifeTest {
   @Test
   void traffic_that_a_fresh_cluster_lacks_is_noticed() {
     ClusterLife<Cluster> chatty =
-        ClusterLife.of(
-            life ->
-                new Application<Cluster>() {
-                  @Override
-                  public Cluster open(Cluster cluster) {
-                    if (life.simulation().nowNanos() > 1_000_000_000L) {
-                      chatter(cluster);
-                    }
-                    return cluster;
-                  }
+        ClusterLife.of(life ->
+            new Application<Cluster>() {
+              @Override
+              public Cluster open(Cluster cluster) {
+                if (life.simulation().nowNanos() > 1_000_000_000L) {
+                  chatter(cluster);
+                }
+                return cluster;
+              }
 
-                  @Override
-                  public CompletableFuture<?> work(Cluster cluster, RandomGenerator random) {
-                    return cluster
-                        .store("notes", Codec.STRING, Codec.BYTES)
-                        .put("key", new byte[100_000]);
-                  }
+              @Override
+              public CompletableFuture<?> work(Cluster cluster, RandomGenerator random) {
+                return cluster
+                    .store("notes", Codec.STRING, Codec.BYTES)
+                    .put("key", new byte[100_000]);
+              }
 
-                  private void chatter(Cluster cluster) {
-                    work(cluster, null)
-                        .whenComplete(
-                            (done, failure) ->
-                                Retry.later(cluster.environment(), 1_000, () -> chatter(cluster)));
-                  }
+              private void chatter(Cluster cluster) {
+                work(cluster, null)
+                    .whenComplete((done, failure) ->
+                        Retry.later(cluster.environment(), 1_000, () -> chatter(cluster)));
+              }
 
-                  @Override
-                  public CompletableFuture<?> check(Cluster cluster) {
-                    return CompletableFuture.allOf();
-                  }
-                });
+              @Override
+              public CompletableFuture<?> check(Cluster cluster) {
+                return CompletableFuture.allOf();
+              }
+            });
     assertThat(chatty.run(plan(2)).violated()).isEmpty();
     assertThat(chatty.run(plan(2, Step.RESTART_ALL)).violated()).contains(Check.REST);
   }
@@ -254,13 +252,12 @@ class ClusterLifeTest {
   @Tag("campaign")
   @Timeout(value = 1, unit = TimeUnit.HOURS)
   void seeds_that_once_failed_pass() {
-    FAILED_ONCE.forEach(
-        (service, seeds) ->
-            runAll(
-                seeds.stream()
-                    .mapToLong(Integer::longValue)
-                    .limit(Scale.of(service.equals("shop") ? 0 : 1, seeds.size())),
-                seed -> passed(Lives.of(service).run(seed))));
+    FAILED_ONCE.forEach((service, seeds) ->
+        runAll(
+            seeds.stream()
+                .mapToLong(Integer::longValue)
+                .limit(Scale.of(service.equals("shop") ? 0 : 1, seeds.size())),
+            seed -> passed(Lives.of(service).run(seed))));
   }
 
   @Test

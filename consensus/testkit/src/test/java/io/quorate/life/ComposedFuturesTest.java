@@ -174,11 +174,10 @@ class ComposedFuturesTest {
     for (int i = 0; i < 1_024; i++) {
       node.environment()
           .callbackExecutor()
-          .execute(
-              () -> {
-                blocked.countDown();
-                end.join();
-              });
+          .execute(() -> {
+            blocked.countDown();
+            end.join();
+          });
     }
     try {
       blocked.await();

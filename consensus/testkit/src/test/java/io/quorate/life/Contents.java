@@ -127,13 +127,12 @@ final class Contents {
         value.isPresent()
             ? put.apply(key, value.get()).thenApply(done -> true)
             : delete.apply(key).thenApply(Optional::isPresent);
-    return result.whenComplete(
-        (recorded, failure) -> {
-          write.refused = FailureInspector.cause(failure) instanceof RefusedException;
-          if (failure == null && recorded) {
-            write.acknowledgedNanos = life.simulation().nowNanos();
-          }
-        });
+    return result.whenComplete((recorded, failure) -> {
+      write.refused = FailureInspector.cause(failure) instanceof RefusedException;
+      if (failure == null && recorded) {
+        write.acknowledgedNanos = life.simulation().nowNanos();
+      }
+    });
   }
 
   /** Records a drop of the store as a delete of every key. */
@@ -153,9 +152,8 @@ final class Contents {
   private void keepOnly(List<SimDisk> disks, long sinceNanos) {
     List<Write> weak =
         all()
-            .filter(
-                write ->
-                    write.isTraced(Durability.ONE_DISK) && write.acknowledgedNanos >= sinceNanos)
+            .filter(write ->
+                write.isTraced(Durability.ONE_DISK) && write.acknowledgedNanos >= sinceNanos)
             .toList();
     trace(weak, disks, path -> path.contains(store));
   }
@@ -178,9 +176,8 @@ final class Contents {
   private void keepOnlyReplicated(SimDisk survivor, long sinceNanos) {
     List<Write> recent =
         all()
-            .filter(
-                write ->
-                    write.isTraced(Durability.MAJORITY) && write.acknowledgedNanos >= sinceNanos)
+            .filter(write ->
+                write.isTraced(Durability.MAJORITY) && write.acknowledgedNanos >= sinceNanos)
             .toList();
     trace(recent, List.of(survivor), path -> true);
   }
@@ -231,10 +228,9 @@ final class Contents {
   private void require(Map<String, String> found, Predicate<Write> isOwed) {
     SortedSet<String> keys = new TreeSet<>(writes.keySet());
     found.keySet().stream().filter(key -> key.startsWith("k")).forEach(keys::add);
-    keys.removeIf(
-        key ->
-            isPossible(
-                writes.getOrDefault(key, List.of()), Optional.ofNullable(found.get(key)), isOwed));
+    keys.removeIf(key ->
+        isPossible(
+            writes.getOrDefault(key, List.of()), Optional.ofNullable(found.get(key)), isOwed));
     if (!keys.isEmpty()) {
       String key = keys.first();
       throw Check.DATA.violated(

@@ -30,39 +30,37 @@ record CounterService(ConsistentStore<String, Long> store, boolean compares) {
   CompletableFuture<Boolean> count(String event, boolean once) {
     return store
         .get(TOTAL)
-        .thenCompose(
-            total -> {
-              var update = once ? store.transaction().ifAbsent(event) : store.transaction();
-              if (compares) {
-                update =
-                    total.isEmpty()
-                        ? update.ifAbsent(TOTAL)
-                        : update.ifVersion(TOTAL, total.get().version());
-              }
-              return update
-                  .put(event, 1L)
-                  .put(TOTAL, total.map(Versioned::value).orElse(0L) + 1)
-                  .commit();
-            })
+        .thenCompose(total -> {
+          var update = once ? store.transaction().ifAbsent(event) : store.transaction();
+          if (compares) {
+            update =
+                total.isEmpty()
+                    ? update.ifAbsent(TOTAL)
+                    : update.ifVersion(TOTAL, total.get().version());
+          }
+          return update
+              .put(event, 1L)
+              .put(TOTAL, total.map(Versioned::value).orElse(0L) + 1)
+              .commit();
+        })
         .thenApply(outcome -> outcome.held());
   }
 
   /** Completes with the counted events. */
   CompletableFuture<Set<String>> check() {
     return StoresWorkload.contents(store)
-        .thenApply(
-            found -> {
-              long total = Objects.requireNonNullElse(found.remove(TOTAL), 0L);
-              if (total != found.size()) {
-                throw Check.DATA.violated(
-                    "the total is too "
-                        + (total < found.size() ? "low: " : "high: ")
-                        + total
-                        + " for "
-                        + found.size()
-                        + " events");
-              }
-              return found.keySet();
-            });
+        .thenApply(found -> {
+          long total = Objects.requireNonNullElse(found.remove(TOTAL), 0L);
+          if (total != found.size()) {
+            throw Check.DATA.violated(
+                "the total is too "
+                    + (total < found.size() ? "low: " : "high: ")
+                    + total
+                    + " for "
+                    + found.size()
+                    + " events");
+          }
+          return found.keySet();
+        });
   }
 }

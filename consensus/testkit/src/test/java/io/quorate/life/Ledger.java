@@ -54,13 +54,11 @@ final class Ledger {
 
   /** Requires that {@code found} has all keys that the cluster owes, and no foreign value. */
   void require(Check check, Map<String, String> found) {
-    found.forEach(
-        (key, value) -> {
-          if (key.startsWith("k") && !value.equals(value())) {
-            throw Check.DATA.violated(
-                store + " has the foreign value \"" + value + "\" for " + key);
-          }
-        });
+    found.forEach((key, value) -> {
+      if (key.startsWith("k") && !value.equals(value())) {
+        throw Check.DATA.violated(store + " has the foreign value \"" + value + "\" for " + key);
+      }
+    });
     List<Write> missing =
         writes.stream()
             .filter(write -> !found.containsKey(write.key()))

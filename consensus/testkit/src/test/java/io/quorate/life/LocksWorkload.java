@@ -137,24 +137,19 @@ final class LocksWorkload {
       shop.cluster
           .environment()
           .ended()
-          .thenRun(
-              () ->
-                  worked.completeExceptionally(
-                      new RefusedException(
-                          "the node has closed before a hook of " + millis + " ms ended")));
+          .thenRun(() ->
+              worked.completeExceptionally(
+                  new RefusedException(
+                      "the node has closed before a hook of " + millis + " ms ended")));
       return worked
           .thenCompose(done -> shop.settings.put("last-words", ""))
-          .whenComplete(
-              (version, failure) -> {
-                if (life.isCalmSince(heldNanos) && (failure != null || !held.isHeld())) {
-                  life.fail(
-                      Check.WORK,
-                      "the shutdown hook of "
-                          + node
-                          + " could not write under its lock: "
-                          + failure);
-                }
-              });
+          .whenComplete((version, failure) -> {
+            if (life.isCalmSince(heldNanos) && (failure != null || !held.isHeld())) {
+              life.fail(
+                  Check.WORK,
+                  "the shutdown hook of " + node + " could not write under its lock: " + failure);
+            }
+          });
     }
   }
 
@@ -166,16 +161,11 @@ final class LocksWorkload {
         .coordination()
         .lock(name)
         .acquire(timeout)
-        .thenApply(
-            lock -> {
-              lock.ifPresent(
-                  held ->
-                      acquired(
-                          name,
-                          new Holder(node, node.incarnation(), life.era(), held),
-                          beganNanos));
-              return lock;
-            });
+        .thenApply(lock -> {
+          lock.ifPresent(held ->
+              acquired(name, new Holder(node, node.incarnation(), life.era(), held), beganNanos));
+          return lock;
+        });
   }
 
   private void acquired(String name, Holder holder, long beganNanos) {
@@ -197,10 +187,8 @@ final class LocksWorkload {
 
   CompletableFuture<?> work(Shop shop) {
     return acquire(shop, "till", Duration.ZERO)
-        .thenAccept(
-            lock ->
-                lock.ifPresent(
-                    held -> Retry.later(shop.cluster.environment(), 1_500, held::close)));
+        .thenAccept(lock ->
+            lock.ifPresent(held -> Retry.later(shop.cluster.environment(), 1_500, held::close)));
   }
 
   void check() {

@@ -72,15 +72,14 @@ final class ModelsWorkload {
     return models
         .publish(MODEL, version, Map.of("model.bin", ShardSource.of(Codec.STRING.encode(BROKEN))))
         .thenCompose(published -> models.release(MODEL, version, QUICK))
-        .handle(
-            (done, failure) -> {
-              if (failure == null) {
-                throw Check.HONESTY.violated(
-                    "version " + version + " cannot be loaded, but was released");
-              }
-              life.occurred.accept("failed release of a bad model", 1);
-              return null;
-            });
+        .handle((done, failure) -> {
+          if (failure == null) {
+            throw Check.HONESTY.violated(
+                "version " + version + " cannot be loaded, but was released");
+          }
+          life.occurred.accept("failed release of a bad model", 1);
+          return null;
+        });
   }
 
   private CompletableFuture<?> release(ModelRegistry<String, String> models, String version) {
@@ -88,17 +87,16 @@ final class ModelsWorkload {
     return models
         .publish(MODEL, version, Map.of("model.bin", ShardSource.of(file)))
         .thenCompose(published -> models.release(MODEL, version, QUICK))
-        .handle(
-            (done, failure) -> {
-              if (FailureInspector.cause(failure) instanceof RolledBackException rolledBack) {
-                // Faults may keep most replicas from loading a version.
-                throw new IndeterminateException(rolledBack.getMessage(), rolledBack);
-              } else if (failure != null) {
-                throw new CompletionException(FailureInspector.cause(failure));
-              }
-              life.occurred.accept("release of a model", 1);
-              return null;
-            });
+        .handle((done, failure) -> {
+          if (FailureInspector.cause(failure) instanceof RolledBackException rolledBack) {
+            // Faults may keep most replicas from loading a version.
+            throw new IndeterminateException(rolledBack.getMessage(), rolledBack);
+          } else if (failure != null) {
+            throw new CompletionException(FailureInspector.cause(failure));
+          }
+          life.occurred.accept("release of a model", 1);
+          return null;
+        });
   }
 
   /** The version that has answered; empty if the model has none. */
@@ -108,19 +106,17 @@ final class ModelsWorkload {
     return shop.models
         .orElseThrow()
         .answer(MODEL, user, "input", deadline)
-        .handle(
-            (answer, failure) -> {
-              if (FailureInspector.cause(failure) instanceof NoSuchElementException) {
-                return Optional.empty();
-              } else if (failure != null) {
-                throw new RefusedException(
-                    FailureInspector.reason(failure), FailureInspector.cause(failure));
-              } else if (!answer.value().equals(answer.version() + " of " + releases.value())) {
-                throw Check.DATA.violated(
-                    "version " + answer.version() + " answers " + answer.value());
-              }
-              return Optional.of(answer.version());
-            });
+        .handle((answer, failure) -> {
+          if (FailureInspector.cause(failure) instanceof NoSuchElementException) {
+            return Optional.empty();
+          } else if (failure != null) {
+            throw new RefusedException(
+                FailureInspector.reason(failure), FailureInspector.cause(failure));
+          } else if (!answer.value().equals(answer.version() + " of " + releases.value())) {
+            throw Check.DATA.violated("version " + answer.version() + " answers " + answer.value());
+          }
+          return Optional.of(answer.version());
+        });
   }
 
   CompletableFuture<?> probe(Shop shop) {
@@ -130,12 +126,11 @@ final class ModelsWorkload {
   /** Each node serves the last release. */
   CompletableFuture<?> check(Shop shop) {
     return answer(shop, "check")
-        .thenAccept(
-            version -> {
-              Map<String, String> found = new TreeMap<>();
-              version.ifPresent(
-                  main -> releases.notAfter(main).forEach(key -> found.put(key, releases.value())));
-              releases.require(Check.DATA, found);
-            });
+        .thenAccept(version -> {
+          Map<String, String> found = new TreeMap<>();
+          version.ifPresent(
+              main -> releases.notAfter(main).forEach(key -> found.put(key, releases.value())));
+          releases.require(Check.DATA, found);
+        });
   }
 }

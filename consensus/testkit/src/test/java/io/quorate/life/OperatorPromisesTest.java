@@ -128,9 +128,8 @@ class OperatorPromisesTest {
         Duration.ofMillis(20),
         () ->
             Stream.of("eventual/e", "quorum/q")
-                .forEach(
-                    store ->
-                        writes.add(shop.store("n1", store).put().apply("k" + writes.size() % 7))));
+                .forEach(store ->
+                    writes.add(shop.store("n1", store).put().apply("k" + writes.size() % 7))));
     shop.run(1);
     shop.succeed("can-stop n3");
     assertThat(writes)

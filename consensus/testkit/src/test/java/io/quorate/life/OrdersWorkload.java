@@ -73,9 +73,8 @@ final class OrdersWorkload {
           public void onDelivery(Delivery order) {
             handler
                 .apply(order)
-                .handle(
-                    (version, failure) ->
-                        failure == null ? order.ack() : order.nack(Duration.ofSeconds(1)));
+                .handle((version, failure) ->
+                    failure == null ? order.ack() : order.nack(Duration.ofSeconds(1)));
           }
 
           @Override
@@ -120,9 +119,8 @@ final class OrdersWorkload {
           public void onDelivery(Delivery order) {
             stored =
                 stored.thenCompose(version -> store(shop, order, version)).thenApply(Optional::of);
-            stored.whenComplete(
-                (done, failure) ->
-                    Optional.ofNullable(failure).ifPresent(over::completeExceptionally));
+            stored.whenComplete((done, failure) ->
+                Optional.ofNullable(failure).ifPresent(over::completeExceptionally));
           }
 
           @Override
@@ -147,14 +145,13 @@ final class OrdersWorkload {
         .put("read/" + order.message().text(), "")
         .put("position", "" + order.sequence())
         .commit()
-        .thenApply(
-            outcome -> {
-              if (!outcome.held()) {
-                throw new RefusedException("the position has changed");
-              }
-              order.ack();
-              return outcome.version();
-            });
+        .thenApply(outcome -> {
+          if (!outcome.held()) {
+            throw new RefusedException("the position has changed");
+          }
+          order.ack();
+          return outcome.version();
+        });
   }
 
   CompletableFuture<?> work(Shop shop, RandomGenerator random) {
@@ -177,17 +174,16 @@ final class OrdersWorkload {
 
   CompletableFuture<?> check(Shop shop) {
     return StoresWorkload.contents(shop.booked)
-        .thenAccept(
-            found -> {
-              // A forced recovery may keep a position and lose its results, or the reverse, and
-              // says so.
-              if (!life.wasForced()) {
-                orders.require(Check.WORK, found);
-                found
-                    .keySet()
-                    .removeIf(key -> key.startsWith("k") && !found.containsKey("read/" + key));
-                orders.require(Check.WORK, found);
-              }
-            });
+        .thenAccept(found -> {
+          // A forced recovery may keep a position and lose its results, or the reverse, and
+          // says so.
+          if (!life.wasForced()) {
+            orders.require(Check.WORK, found);
+            found
+                .keySet()
+                .removeIf(key -> key.startsWith("k") && !found.containsKey("read/" + key));
+            orders.require(Check.WORK, found);
+          }
+        });
   }
 }

@@ -48,19 +48,16 @@ final class ParcelsWorkload {
         .cluster
         .topics()
         .publish("parcels", Message.of("last"))
-        .thenCompose(
-            receipt ->
-                StoresWorkload.contents(restored.booked)
-                    .thenAccept(
-                        found -> {
-                          List<Long> holes =
-                              shipped.headSet(receipt.sequence()).stream()
-                                  .filter(sequence -> !found.containsKey("parcel" + sequence))
-                                  .toList();
-                          if (!holes.isEmpty()) {
-                            throw Check.WORK.violated(
-                                "the restored consumer skips the parcels " + holes);
-                          }
-                        }));
+        .thenCompose(receipt ->
+            StoresWorkload.contents(restored.booked)
+                .thenAccept(found -> {
+                  List<Long> holes =
+                      shipped.headSet(receipt.sequence()).stream()
+                          .filter(sequence -> !found.containsKey("parcel" + sequence))
+                          .toList();
+                  if (!holes.isEmpty()) {
+                    throw Check.WORK.violated("the restored consumer skips the parcels " + holes);
+                  }
+                }));
   }
 }

@@ -61,9 +61,8 @@ final class PaymentService implements Application<Cluster> {
               payment.ack();
             }
             book(counter, payment.message().text())
-                .handle(
-                    (done, failure) ->
-                        failure == null ? payment.ack() : payment.nack(Duration.ofSeconds(1)));
+                .handle((done, failure) ->
+                    failure == null ? payment.ack() : payment.nack(Duration.ofSeconds(1)));
           }
 
           @Override
@@ -87,11 +86,10 @@ final class PaymentService implements Application<Cluster> {
   private CompletableFuture<Void> book(CounterService counter, String payment) {
     return counter
         .count(payment, bug != Bug.NOT_IDEMPOTENT)
-        .thenCompose(
-            counted ->
-                counted
-                    ? CompletableFuture.completedFuture(true)
-                    : counter.store().get(payment).thenApply(Optional::isPresent))
+        .thenCompose(counted ->
+            counted
+                ? CompletableFuture.completedFuture(true)
+                : counter.store().get(payment).thenApply(Optional::isPresent))
         .thenCompose(booked -> booked ? CompletableFuture.allOf() : book(counter, payment));
   }
 
@@ -107,11 +105,10 @@ final class PaymentService implements Application<Cluster> {
         ? CompletableFuture.allOf()
         : CounterService.open(cluster, true)
             .check()
-            .thenAccept(
-                booked ->
-                    payments.require(
-                        Check.WORK,
-                        booked.stream()
-                            .collect(Collectors.toMap(key -> key, key -> payments.value()))));
+            .thenAccept(booked ->
+                payments.require(
+                    Check.WORK,
+                    booked.stream()
+                        .collect(Collectors.toMap(key -> key, key -> payments.value()))));
   }
 }

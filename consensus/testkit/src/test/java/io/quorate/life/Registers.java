@@ -40,15 +40,13 @@ final class Registers {
         value.isPresent()
             ? write.apply(key, value.get()).thenApply(done -> Register.Output.done())
             : read.apply(key).thenApply(Register.Output::found);
-    return result.whenComplete(
-        (output, failure) -> {
-          if (failure == null && life.era() == era) {
-            call.returned(output);
-          } else if (failure != null
-              && FailureInspector.cause(failure) instanceof RefusedException) {
-            call.hadNoEffect();
-          }
-        });
+    return result.whenComplete((output, failure) -> {
+      if (failure == null && life.era() == era) {
+        call.returned(output);
+      } else if (failure != null && FailureInspector.cause(failure) instanceof RefusedException) {
+        call.hadNoEffect();
+      }
+    });
   }
 
   void check() {

@@ -58,9 +58,8 @@ final class ReportService implements Application<Cluster> {
     return revision > 0
         ? CompletableFuture.allOf()
         : work(cluster, null)
-            .thenRun(
-                () -> {
-                  throw Check.WORK.violated("the report was never updated");
-                });
+            .thenRun(() -> {
+              throw Check.WORK.violated("the report was never updated");
+            });
   }
 }

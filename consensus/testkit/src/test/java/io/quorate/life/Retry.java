@@ -12,12 +12,11 @@ final class Retry {
   static void until(Environment node, Supplier<CompletableFuture<?>> step) {
     CompletableFuture.completedFuture(null)
         .thenCompose(begin -> step.get().thenRun(() -> {}))
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                later(node, 1_000, () -> until(node, step));
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null) {
+            later(node, 1_000, () -> until(node, step));
+          }
+        });
   }
 
   /** Runs {@code task} as a callback, unless the node has closed by then. */

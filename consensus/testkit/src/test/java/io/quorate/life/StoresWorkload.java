@@ -57,11 +57,9 @@ final class StoresWorkload {
   CompletableFuture<?> work(Shop shop, RandomGenerator random) {
     return switch (random.nextInt(18)) {
       case 0, 13 ->
-          batch(
-              () ->
-                  model("settings")
-                      .change(
-                          Durability.MAJORITY, random, shop.settings::put, shop.settings::delete));
+          batch(() ->
+              model("settings")
+                  .change(Durability.MAJORITY, random, shop.settings::put, shop.settings::delete));
       case 1, 14 -> batch(() -> change("accounts", shop.accounts, random));
       case 2 ->
           changeProfiles(shop, Durability.TWO_DISKS, SimulatedSite.pick(STRONG, random), random);
@@ -69,11 +67,9 @@ final class StoresWorkload {
       case 4 -> transfer(shop, random);
       case 15 -> shop.counter.work(random);
       case 5, 6 ->
-          batch(
-              () ->
-                  model("clicks")
-                      .change(
-                          Durability.ONE_DISK, random, shop.clicks()::put, shop.clicks()::delete));
+          batch(() ->
+              model("clicks")
+                  .change(Durability.ONE_DISK, random, shop.clicks()::put, shop.clicks()::delete));
       case 7 ->
           views.write(
               Durability.ONE_DISK,
@@ -119,32 +115,28 @@ final class StoresWorkload {
   private CompletableFuture<?> changeProfiles(
       Shop shop, Durability promised, Consistency level, RandomGenerator random) {
     WriteOptions options = WriteOptions.at(level);
-    return batch(
-        () ->
-            model("profiles")
-                .change(
-                    promised,
-                    random,
-                    (key, value) -> shop.profiles().put(key, value, options),
-                    key -> shop.profiles().delete(key, options)));
+    return batch(() ->
+        model("profiles")
+            .change(
+                promised,
+                random,
+                (key, value) -> shop.profiles().put(key, value, options),
+                key -> shop.profiles().delete(key, options)));
   }
 
   private CompletableFuture<?> changeFurtherStores(Shop shop, RandomGenerator random) {
     List<CompletableFuture<?>> writes = new ArrayList<>();
-    shop.stock.ifPresent(
-        machine ->
-            writes.add(
-                model("stock")
-                    .change(
-                        Durability.MAJORITY,
-                        random,
-                        (key, value) -> machine.submit(key + "=" + value),
-                        key -> machine.submit(key).thenApply(Optional::of))));
+    shop.stock.ifPresent(machine ->
+        writes.add(
+            model("stock")
+                .change(
+                    Durability.MAJORITY,
+                    random,
+                    (key, value) -> machine.submit(key + "=" + value),
+                    key -> machine.submit(key).thenApply(Optional::of))));
     shop.furtherSharded.forEach((name, store) -> writes.add(change(name, store, random)));
-    shop.furtherQuorum.forEach(
-        (name, store) ->
-            writes.add(
-                model(name).change(Durability.TWO_DISKS, random, store::put, store::delete)));
+    shop.furtherQuorum.forEach((name, store) ->
+        writes.add(model(name).change(Durability.TWO_DISKS, random, store::put, store::delete)));
     return all(writes);
   }
 
@@ -195,20 +187,17 @@ final class StoresWorkload {
     return all(
         saved.stream()
             .filter(each -> each.info().step() >= checkpoints.next() - 2)
-            .filter(
-                each ->
-                    life.owes(Durability.TWO_DISKS, each.beganNanos(), each.acknowledgedNanos()))
-            .<CompletableFuture<?>>map(
-                each ->
-                    shop.checkpoints
-                        .fetch(each.info().id())
-                        .thenAccept(
-                            found -> {
-                              if (!found.equals(each.info())) {
-                                throw Check.DATA.violated(
-                                    "checkpoint " + each.info() + " has become " + found);
-                              }
-                            }))
+            .filter(each ->
+                life.owes(Durability.TWO_DISKS, each.beganNanos(), each.acknowledgedNanos()))
+            .<CompletableFuture<?>>map(each ->
+                shop.checkpoints
+                    .fetch(each.info().id())
+                    .thenAccept(found -> {
+                      if (!found.equals(each.info())) {
+                        throw Check.DATA.violated(
+                            "checkpoint " + each.info() + " has become " + found);
+                      }
+                    }))
             .toList());
   }
 
@@ -221,12 +210,11 @@ final class StoresWorkload {
       requests.add(shop.profiles().get(key));
     }
     shop.furtherSharded.values().forEach(store -> requests.add(store.put("probe", "")));
-    shop.furtherQuorum.forEach(
-        (name, store) -> {
-          if (!name.equals(Shop.OPTIONAL)) {
-            requests.add(store.put("probe", ""));
-          }
-        });
+    shop.furtherQuorum.forEach((name, store) -> {
+      if (!name.equals(Shop.OPTIONAL)) {
+        requests.add(store.put("probe", ""));
+      }
+    });
     return all(requests);
   }
 
@@ -243,11 +231,9 @@ final class StoresWorkload {
             views,
             found ->
                 shop.views()
-                    .forEach(
-                        (key, count) ->
-                            found.put(
-                                key,
-                                count.value() == 1 ? views.value() : count.value() + " views"))),
+                    .forEach((key, count) ->
+                        found.put(
+                            key, count.value() == 1 ? views.value() : count.value() + " views"))),
         require(
             checkpoints,
             found ->
@@ -264,9 +250,8 @@ final class StoresWorkload {
   private CompletableFuture<?> compare(
       Shop shop, BiConsumer<Contents, Map<String, String>> require) {
     List<CompletableFuture<?>> checks = new ArrayList<>();
-    models.forEach(
-        (name, model) ->
-            checks.add(read(shop, name).thenAccept(found -> require.accept(model, found))));
+    models.forEach((name, model) ->
+        checks.add(read(shop, name).thenAccept(found -> require.accept(model, found))));
     if (!life.isMixed()) {
       checks.add(shop.counter.check());
       checks.add(read(shop, "accounts").thenAccept(StoresWorkload::requireBalanced));
@@ -331,11 +316,10 @@ final class StoresWorkload {
   static <V> CompletableFuture<Map<String, V>> contents(ConsistentStore<String, V> store) {
     return store
         .scanAll(ALL, Read.LINEARIZABLE)
-        .thenApply(
-            scan -> {
-              Map<String, V> found = new TreeMap<>();
-              scan.items().forEach(item -> found.put(item.key(), item.value()));
-              return found;
-            });
+        .thenApply(scan -> {
+          Map<String, V> found = new TreeMap<>();
+          scan.items().forEach(item -> found.put(item.key(), item.value()));
+          return found;
+        });
   }
 }

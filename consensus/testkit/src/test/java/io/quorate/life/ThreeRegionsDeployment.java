@@ -101,10 +101,9 @@ final class ThreeRegionsDeployment extends Deployment<ThreeRegionsDeployment.Ser
     return cluster
         .ready()
         .thenCompose(ready -> bus.create("quotes", TopicOptions.of(TopicKind.MEMORY)))
-        .thenCompose(
-            created ->
-                bus.subscribe(
-                    "quotes", SubscribeOptions.defaults(), asked -> asked.reply(Message.of("250"))))
+        .thenCompose(created ->
+            bus.subscribe(
+                "quotes", SubscribeOptions.defaults(), asked -> asked.reply(Message.of("250"))))
         .thenApply(subscribed -> new Service(usage, bus));
   }
 

@@ -92,23 +92,19 @@ final class TrainingWorkload {
   CompletableFuture<?> check(Cluster cluster) {
     return cluster
         .listedNodes()
-        .thenAccept(
-            nodes -> {
-              CompletableFuture<Void> end = failingEnds.get(cluster.environment().self());
-              if (nodes.size() > 1
-                  && end != null
-                  && !end.isCompletedExceptionally()
-                  && !(end.isDone() && lastStepComputed)) {
-                throw Check.HONESTY.violated(
-                    "the failing job " + (end.isDone() ? "has ended normally" : "does not end"));
-              }
-              if (nodes.size() > 1
-                  && life.simulation().nowNanos() - steppedNanos > 3_000_000_000L) {
-                throw Check.WORK.violated(
-                    "the training job has made no step since "
-                        + steppedNanos / 1_000_000_000
-                        + " s");
-              }
-            });
+        .thenAccept(nodes -> {
+          CompletableFuture<Void> end = failingEnds.get(cluster.environment().self());
+          if (nodes.size() > 1
+              && end != null
+              && !end.isCompletedExceptionally()
+              && !(end.isDone() && lastStepComputed)) {
+            throw Check.HONESTY.violated(
+                "the failing job " + (end.isDone() ? "has ended normally" : "does not end"));
+          }
+          if (nodes.size() > 1 && life.simulation().nowNanos() - steppedNanos > 3_000_000_000L) {
+            throw Check.WORK.violated(
+                "the training job has made no step since " + steppedNanos / 1_000_000_000 + " s");
+          }
+        });
   }
 }

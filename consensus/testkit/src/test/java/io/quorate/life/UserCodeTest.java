@@ -58,21 +58,18 @@ class UserCodeTest {
     cluster
         .ready()
         .thenCompose(ready -> cluster.topics().create(topic, TopicOptions.of(TopicKind.DURABLE)))
-        .thenCompose(
-            done ->
-                cluster.topics().subscribe(topic, SubscribeOptions.group("readers"), subscriber));
+        .thenCompose(done ->
+            cluster.topics().subscribe(topic, SubscribeOptions.group("readers"), subscriber));
   }
 
   @Test
   void a_subscriber_that_waits_fails_the_life_with_its_place() {
     var lives =
-        lives(
-            cluster ->
-                subscribe(
-                    cluster,
-                    "news",
-                    delivery ->
-                        cluster.store("read", Codec.STRING, Codec.STRING).get("key").join()));
+        lives(cluster ->
+            subscribe(
+                cluster,
+                "news",
+                delivery -> cluster.store("read", Codec.STRING, Codec.STRING).get("key").join()));
     assertThat(Lives.verdict(run(lives))).contains("must not wait for a future", "UserCodeTest");
   }
 
@@ -93,14 +90,13 @@ class UserCodeTest {
   @Test
   void a_subscriber_that_always_throws_fails_the_life() {
     var lives =
-        lives(
-            cluster ->
-                subscribe(
-                    cluster,
-                    "news",
-                    delivery -> {
-                      throw new IOException("no printer");
-                    }));
+        lives(cluster ->
+            subscribe(
+                cluster,
+                "news",
+                delivery -> {
+                  throw new IOException("no printer");
+                }));
     assertThat(Lives.verdict(run(lives, Step.BURST, Step.PACKET_LOSS)))
         .contains("work: the subscriber \"news\" has failed in all", "no printer");
   }
@@ -108,12 +104,11 @@ class UserCodeTest {
   @Test
   void callbacks_that_never_ran_are_reported_and_the_next_day_runs_a_daily_job() {
     var lives =
-        lives(
-            cluster -> {
-              subscribe(cluster, "news", delivery -> {});
-              subscribe(cluster, "olds", delivery -> {});
-              cluster.coordination().daily("bills", LocalTime.of(3, 0), ZoneOffset.UTC, run -> {});
-            });
+        lives(cluster -> {
+          subscribe(cluster, "news", delivery -> {});
+          subscribe(cluster, "olds", delivery -> {});
+          cluster.coordination().daily("bills", LocalTime.of(3, 0), ZoneOffset.UTC, run -> {});
+        });
     String subscriber = "the subscriber \"olds\" was never called";
     assertThat(lives.gaps(run(lives).occurrences()))
         .containsExactly("the daily job \"bills\" was never called", subscriber);
@@ -158,23 +153,22 @@ class UserCodeTest {
   void a_slow_service_gets_no_more_than_the_open_requests() {
     List<CompletableFuture<?>> requests = new ArrayList<>();
     run(
-        ClusterLife.<Cluster>of(
-            life ->
-                new Notes(life) {
-                  @Override
-                  public CompletableFuture<?> work(Cluster cluster, RandomGenerator random) {
-                    CompletableFuture<?> endless = new CompletableFuture<>();
-                    if (life.seed() != 0) {
-                      requests.add(endless);
-                    }
-                    return endless;
-                  }
+        ClusterLife.<Cluster>of(life ->
+            new Notes(life) {
+              @Override
+              public CompletableFuture<?> work(Cluster cluster, RandomGenerator random) {
+                CompletableFuture<?> endless = new CompletableFuture<>();
+                if (life.seed() != 0) {
+                  requests.add(endless);
+                }
+                return endless;
+              }
 
-                  @Override
-                  public CompletableFuture<?> probe(Cluster cluster, RandomGenerator random) {
-                    return super.work(cluster, random);
-                  }
-                }));
+              @Override
+              public CompletableFuture<?> probe(Cluster cluster, RandomGenerator random) {
+                return super.work(cluster, random);
+              }
+            }));
     assertThat(requests).hasSize(LifeOptions.defaults().openRequests());
   }
 
@@ -195,11 +189,10 @@ class UserCodeTest {
         ClusterLife.of(
             UserCodeTest::guard,
             (guard, random) ->
-                guard.callAsync(
-                    attempt ->
-                        attempt.number() == 1
-                            ? CompletableFuture.<Integer>failedFuture(new RefusedException("busy"))
-                            : CompletableFuture.completedFuture(retries.incrementAndGet())),
+                guard.callAsync(attempt ->
+                    attempt.number() == 1
+                        ? CompletableFuture.<Integer>failedFuture(new RefusedException("busy"))
+                        : CompletableFuture.completedFuture(retries.incrementAndGet())),
             guard -> CompletableFuture.allOf());
     ClusterLife.Outcome first = run(lives, Step.PAUSE);
     assertThat(first.violated()).as("%s", first.story()).isEmpty();

@@ -70,16 +70,15 @@ final class WatchesWorkload {
     watch.failure().thenAccept(trial.first::completeExceptionally);
     return put.apply(trial.key, "first")
         .thenCompose(written -> put.apply(trial.key, SECOND))
-        .whenComplete(
-            (written, failure) -> {
-              if (failure == null) {
-                silent.add(trial);
-                trial.first.thenAccept(trial::judge);
-              } else {
-                trial.first.completeExceptionally(failure);
-              }
-              trial.first.whenComplete((event, reason) -> watch.close());
-            });
+        .whenComplete((written, failure) -> {
+          if (failure == null) {
+            silent.add(trial);
+            trial.first.thenAccept(trial::judge);
+          } else {
+            trial.first.completeExceptionally(failure);
+          }
+          trial.first.whenComplete((event, reason) -> watch.close());
+        });
   }
 
   /** Requires an event or a failure for each watch of this process. */

@@ -100,13 +100,12 @@ class StateMachineCheckTest {
   void a_restarted_node_of_a_test_cluster_restores_its_snapshot() {
     try (TestCluster cluster = TestCluster.start(3)) {
       var shelves =
-          cluster.open(
-              node -> {
-                var group =
-                    node.raft().group("shelf").open(new Shelf("none"), Codec.STRING, Codec.LONG);
-                node.follow(group);
-                return group;
-              });
+          cluster.open(node -> {
+            var group =
+                node.raft().group("shelf").open(new Shelf("none"), Codec.STRING, Codec.LONG);
+            node.follow(group);
+            return group;
+          });
       shelves.get(0).submit("+tea").join();
       shelves.get(0).read(shelf -> true, Read.LINEARIZABLE).join();
       shelves.get(0).snapshot().join();

@@ -173,10 +173,8 @@ public final class Admin {
   }
 
   private CompletableFuture<ClusterSurvey> survey(Duration maxWait) {
-    return scope.call(
-        () ->
-            new NodeReportCollector(self(), node -> send(node, "report", Report.EMPTY, maxWait))
-                .run());
+    return scope.call(() ->
+        new NodeReportCollector(self(), node -> send(node, "report", Report.EMPTY, maxWait)).run());
   }
 
   private CompletableFuture<ClusterSurvey> surveyFrom(NodeId node) {

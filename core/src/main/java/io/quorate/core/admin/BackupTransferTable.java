@@ -198,12 +198,11 @@ final class BackupTransferTable {
     Transfer transfer = open(operator);
     ChunkPipe.Input in = transfer.pipe.new Input();
     CompletableFuture<Report> result =
-        call(
-            () ->
-                BlockingWaitGuard.areAllowed(environment)
-                    ? reader.apply(in)
-                    : in.gather()
-                        .thenComposeAsync(all -> reader.apply(in), environment.callbackExecutor()));
+        call(() ->
+            BlockingWaitGuard.areAllowed(environment)
+                ? reader.apply(in)
+                : in.gather()
+                    .thenComposeAsync(all -> reader.apply(in), environment.callbackExecutor()));
     return CompletableFuture.completedFuture(run(transfer, result));
   }
 
@@ -278,11 +277,10 @@ final class BackupTransferTable {
         return transfer
             .pipe
             .take()
-            .thenCompose(
-                chunk ->
-                    chunk.length == 0
-                        ? transfer.end()
-                        : CompletableFuture.completedFuture(Report.of("chunk", chunk)));
+            .thenCompose(chunk ->
+                chunk.length == 0
+                    ? transfer.end()
+                    : CompletableFuture.completedFuture(Report.of("chunk", chunk)));
       }
       case "write" -> {
         return transfer.pipe.give(request.bytes("chunk")).thenApply(taken -> Report.EMPTY);

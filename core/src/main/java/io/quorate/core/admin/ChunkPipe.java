@@ -140,11 +140,10 @@ final class ChunkPipe {
     /** Takes all chunks, after which this stream never blocks. */
     CompletableFuture<Void> gather() {
       return take()
-          .thenCompose(
-              next -> {
-                gathered.add(next);
-                return next.length == 0 ? CompletableFuture.completedFuture(null) : gather();
-              });
+          .thenCompose(next -> {
+            gathered.add(next);
+            return next.length == 0 ? CompletableFuture.completedFuture(null) : gather();
+          });
     }
 
     @Override

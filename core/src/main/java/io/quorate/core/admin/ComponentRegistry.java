@@ -152,12 +152,11 @@ final class ComponentRegistry {
   /** Passes on the writes that only this node may have, and reports the outcome. */
   CompletableFuture<Report> reportAfterHandoff() {
     SortedMap<String, WriteHandoff> able = new TreeMap<>();
-    entries.forEach(
-        (title, entry) -> {
-          if (entry.component instanceof WriteHandoff component) {
-            able.put(title, component);
-          }
-        });
+    entries.forEach((title, entry) -> {
+      if (entry.component instanceof WriteHandoff component) {
+        able.put(title, component);
+      }
+    });
     // A store that opens during the handoff must not count as covered.
     return report()
         .thenCombine(

@@ -40,10 +40,9 @@ final class NodeReportCollector {
           .thenApply(NodeId::of)
           .thenCompose(ask)
           .thenApply(report -> StatusReportCodec.node(report.toMap()))
-          .exceptionally(
-              failure ->
-                  StatusReportCodec.missing(
-                      node, FailureInspector.reason(FailureInspector.cause(failure))))
+          .exceptionally(failure ->
+              StatusReportCodec.missing(
+                  node, FailureInspector.reason(FailureInspector.cause(failure))))
           .whenComplete((report, never) -> answered(node, report));
     }
   }

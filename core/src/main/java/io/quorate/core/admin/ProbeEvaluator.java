@@ -74,20 +74,19 @@ final class ProbeEvaluator {
     return components
         .tryRead(false)
         .thenCompose(tried -> own())
-        .thenCompose(
-            node -> {
-              Set<HealthEvaluator.Check> checks = components.checks();
-              checks.removeAll(excluded);
-              List<ComponentId> unready = HealthEvaluator.unready(node, checks);
-              if (unready.isEmpty()
-                  && checks.contains(HealthEvaluator.Check.DATA)
-                  && node.membership().isPresent()) {
-                components.admit();
-              }
-              return unready.isEmpty()
-                  ? hungDisk(node)
-                  : CompletableFuture.completedFuture(first(node, unready, " is not ready"));
-            });
+        .thenCompose(node -> {
+          Set<HealthEvaluator.Check> checks = components.checks();
+          checks.removeAll(excluded);
+          List<ComponentId> unready = HealthEvaluator.unready(node, checks);
+          if (unready.isEmpty()
+              && checks.contains(HealthEvaluator.Check.DATA)
+              && node.membership().isPresent()) {
+            components.admit();
+          }
+          return unready.isEmpty()
+              ? hungDisk(node)
+              : CompletableFuture.completedFuture(first(node, unready, " is not ready"));
+        });
   }
 
   /** A problem that all nodes share must not take them all out of service. */
@@ -134,20 +133,18 @@ final class ProbeEvaluator {
     return found.isEmpty()
         ? components
             .reportAfterHandoff()
-            .thenApply(
-                report ->
-                    HealthEvaluator.handoffRisks(survey, StatusReportCodec.node(report.toMap())))
+            .thenApply(report ->
+                HealthEvaluator.handoffRisks(survey, StatusReportCodec.node(report.toMap())))
         : CompletableFuture.completedFuture(found);
   }
 
   private CompletableFuture<List<String>> risksSeenBy(String witness) {
     return surveys
         .apply(NodeId.of(witness))
-        .thenApply(
-            survey ->
-                HealthEvaluator.stopRisks(survey, self.value()).stream()
-                    .map(risk -> "Seen from " + witness + ": " + risk)
-                    .toList())
+        .thenApply(survey ->
+            HealthEvaluator.stopRisks(survey, self.value()).stream()
+                .map(risk -> "Seen from " + witness + ": " + risk)
+                .toList())
         .exceptionally(
             failure -> List.of(witness + " does not answer: " + FailureInspector.reason(failure)));
   }

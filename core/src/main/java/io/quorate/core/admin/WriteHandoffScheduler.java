@@ -63,23 +63,22 @@ final class WriteHandoffScheduler {
         .removeIf(each -> !each.getValue().component.equals(components.get(each.getKey())));
     SortedMap<String, String> failures = new TreeMap<>();
     List<CompletableFuture<Void>> all = new ArrayList<>();
-    components.forEach(
-        (title, component) -> {
-          failures.put(title, "they are still being copied");
-          all.add(
-              rounds
-                  .computeIfAbsent(title, first -> new Rounds(component))
-                  .next()
-                  .handleAsync(
-                      (done, failure) -> {
-                        failures.compute(
-                            title,
-                            (same, earlier) ->
-                                failure == null ? null : FailureInspector.reason(failure));
-                        return null;
-                      },
-                      scope));
-        });
+    components.forEach((title, component) -> {
+      failures.put(title, "they are still being copied");
+      all.add(
+          rounds
+              .computeIfAbsent(title, first -> new Rounds(component))
+              .next()
+              .handleAsync(
+                  (done, failure) -> {
+                    failures.compute(
+                        title,
+                        (same, earlier) ->
+                            failure == null ? null : FailureInspector.reason(failure));
+                    return null;
+                  },
+                  scope));
+    });
     CompletableFuture<SortedMap<String, String>> result = new CompletableFuture<>();
     Runnable answer = () -> result.complete(new TreeMap<>(failures));
     EventLoop.Timer limit = scope.schedule(TIMEOUT.toNanos(), answer);

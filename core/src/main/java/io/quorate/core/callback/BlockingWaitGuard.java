@@ -22,13 +22,12 @@ public final class BlockingWaitGuard {
     return environment.shared(
         BlockingWaitGuard.class,
         () ->
-            new BlockingWaitGuard(
-                () ->
-                    environment.inEventLoop()
-                        ? "an event loop of node "
-                            + environment.self()
-                            + " must not wait for a future: use thenApply or thenCompose instead"
-                        : ""));
+            new BlockingWaitGuard(() ->
+                environment.inEventLoop()
+                    ? "an event loop of node "
+                        + environment.self()
+                        + " must not wait for a future: use thenApply or thenCompose instead"
+                    : ""));
   }
 
   /** Returns whether the calling thread may wait for futures of {@code environment}. */

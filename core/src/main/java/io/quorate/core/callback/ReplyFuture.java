@@ -114,23 +114,22 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
       source.executor = Runnable::run;
     }
     ReplyFuture<T> reply = new ReplyFuture<>(environment);
-    inner.whenComplete(
-        (value, failure) -> {
-          if (failure != null) {
-            reply.settle(null, failure);
-          } else if (isQuick.test(value)) {
-            decode(value, decoder, reply::settle);
-          } else if (reply.hasActions()) {
-            // One change of thread serves both the decoder and the actions.
-            reply.leave();
-            run(reply.executor, () -> decode(value, decoder, reply::settleHere));
-          } else {
-            reply.leave();
-            run(
-                CallbackRoutes.of(environment).extensions(),
-                () -> decode(value, decoder, reply::settle));
-          }
-        });
+    inner.whenComplete((value, failure) -> {
+      if (failure != null) {
+        reply.settle(null, failure);
+      } else if (isQuick.test(value)) {
+        decode(value, decoder, reply::settle);
+      } else if (reply.hasActions()) {
+        // One change of thread serves both the decoder and the actions.
+        reply.leave();
+        run(reply.executor, () -> decode(value, decoder, reply::settleHere));
+      } else {
+        reply.leave();
+        run(
+            CallbackRoutes.of(environment).extensions(),
+            () -> decode(value, decoder, reply::settle));
+      }
+    });
     return reply;
   }
 

@@ -42,14 +42,13 @@ public final class ResourceClaim<T> extends ClaimStage<T> {
   /** As above, with a new {@code claim}. */
   public static <T> CompletableFuture<T> of(
       ResourceClaim<T> claim, CompletableFuture<T> source, Consumer<? super T> release) {
-    source.whenComplete(
-        (resource, failure) -> {
-          if (failure != null) {
-            claim.settle(null, failure);
-          } else if (!claim.offer(resource, () -> release.accept(resource))) {
-            claim.settle(null, new RefusedException("no caller was waiting for the value"));
-          }
-        });
+    source.whenComplete((resource, failure) -> {
+      if (failure != null) {
+        claim.settle(null, failure);
+      } else if (!claim.offer(resource, () -> release.accept(resource))) {
+        claim.settle(null, new RefusedException("no caller was waiting for the value"));
+      }
+    });
     return claim;
   }
 

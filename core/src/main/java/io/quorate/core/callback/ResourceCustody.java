@@ -141,11 +141,10 @@ final class ResourceCustody {
 
   /** At the root: takes charge of {@code resource}. Returns false if it was released at once. */
   boolean accept(Object value, Registration resource) {
-    update(
-        () -> {
-          this.value = value;
-          this.resource = resource;
-        });
+    update(() -> {
+      this.value = value;
+      this.resource = resource;
+    });
     synchronized (root) {
       return !released;
     }

@@ -55,14 +55,13 @@ public final class FutureCombinators {
       CompletableFuture<T> step,
       CompletableFuture<?> result,
       BiConsumer<? super T, Throwable> next) {
-    step.whenComplete(
-        (value, failure) -> {
-          try {
-            next.accept(value, FailureInspector.cause(failure));
-          } catch (RuntimeException e) {
-            result.completeExceptionally(e);
-          }
-        });
+    step.whenComplete((value, failure) -> {
+      try {
+        next.accept(value, FailureInspector.cause(failure));
+      } catch (RuntimeException e) {
+        result.completeExceptionally(e);
+      }
+    });
   }
 
   /** Completes once all {@code futures} have; fails then if any of them has failed. */
@@ -118,16 +117,14 @@ public final class FutureCombinators {
   public static <T> CompletableFuture<T> endingOnFailure(
       CompletableFuture<T> opening, Supplier<CompletableFuture<Void>> end) {
     CompletableFuture<T> result = new CompletableFuture<>();
-    opening.whenComplete(
-        (value, failure) -> {
-          if (failure == null) {
-            result.complete(value);
-          } else {
-            end.get()
-                .whenComplete(
-                    (v, e) -> result.completeExceptionally(FailureInspector.cause(failure)));
-          }
-        });
+    opening.whenComplete((value, failure) -> {
+      if (failure == null) {
+        result.complete(value);
+      } else {
+        end.get()
+            .whenComplete((v, e) -> result.completeExceptionally(FailureInspector.cause(failure)));
+      }
+    });
     return result;
   }
 }

@@ -75,12 +75,11 @@ public final class CheckedEnvironment implements Environment {
       }
       return durable ? withLineage(environment, initialMembers.keySet()) : environment;
     }
-    initialMembers.forEach(
-        (id, address) -> {
-          if (!id.equals(environment.self())) {
-            own.suggestPeer(id, address);
-          }
-        });
+    initialMembers.forEach((id, address) -> {
+      if (!id.equals(environment.self())) {
+        own.suggestPeer(id, address);
+      }
+    });
     if (delegates(environment, ActiveTransport.of(environment).current())) {
       return durable ? withLineage(environment, initialMembers.keySet()) : environment;
     }

@@ -103,11 +103,10 @@ public final class LineageDriver implements Handler {
 
   /** Sends the lineage to {@code peers}, which may have connected before {@link #start}. */
   void announceTo(Set<NodeId> peers) {
-    scope.execute(
-        () -> {
-          peers.stream().filter(peer -> !peer.equals(environment.self())).forEach(behind::add);
-          announce();
-        });
+    scope.execute(() -> {
+      peers.stream().filter(peer -> !peer.equals(environment.self())).forEach(behind::add);
+      announce();
+    });
   }
 
   private void renew() {

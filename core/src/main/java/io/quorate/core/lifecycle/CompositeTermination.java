@@ -30,12 +30,11 @@ public final class CompositeTermination {
   /** Adds the end of a part that closes with the component, or earlier. */
   public void await(CompletableFuture<Void> part) {
     running.incrementAndGet();
-    part.whenComplete(
-        (done, failure) -> {
-          failIf(failure);
-          running.decrementAndGet();
-          completeIfOver();
-        });
+    part.whenComplete((done, failure) -> {
+      failIf(failure);
+      running.decrementAndGet();
+      completeIfOver();
+    });
   }
 
   /** Adds the end of a part that may outlive the component. */

@@ -30,11 +30,10 @@ public final class LateRegistration implements Registration {
     LateRegistration late = new LateRegistration();
     input
         .thenAccept(value -> late.make(() -> making.apply(value)))
-        .exceptionally(
-            failure -> {
-              failed.accept(failure);
-              return null;
-            });
+        .exceptionally(failure -> {
+          failed.accept(failure);
+          return null;
+        });
     return late;
   }
 

@@ -141,12 +141,11 @@ public final class OwnedComponents {
       }
     }
     hook.run()
-        .whenComplete(
-            (nothing, failure) -> {
-              if (failure != null) {
-                log.warn("component registered after close failed to close", failure);
-              }
-            });
+        .whenComplete((nothing, failure) -> {
+          if (failure != null) {
+            log.warn("component registered after close failed to close", failure);
+          }
+        });
     return hook;
   }
 

@@ -190,12 +190,11 @@ public final class Scope implements EventLoop {
    */
   public <T> CompletableFuture<T> repeat(
       Supplier<? extends CompletableFuture<T>> step, StepRetryRule rule) {
-    return call(
-        () -> {
-          CompletableFuture<T> result = new CompletableFuture<>();
-          attempt(step, rule, nowNanos(), rule.firstPauseNanos(), result);
-          return result;
-        });
+    return call(() -> {
+      CompletableFuture<T> result = new CompletableFuture<>();
+      attempt(step, rule, nowNanos(), rule.firstPauseNanos(), result);
+      return result;
+    });
   }
 
   private <T> void attempt(
@@ -295,14 +294,13 @@ public final class Scope implements EventLoop {
       }
       started = true;
       FutureCombinators.begun(work)
-          .whenComplete(
-              (value, failure) -> {
-                if (inLoop()) {
-                  settle(value, failure);
-                } else {
-                  execute(() -> settle(value, failure));
-                }
-              });
+          .whenComplete((value, failure) -> {
+            if (inLoop()) {
+              settle(value, failure);
+            } else {
+              execute(() -> settle(value, failure));
+            }
+          });
     }
 
     private void settle(T value, Throwable failure) {

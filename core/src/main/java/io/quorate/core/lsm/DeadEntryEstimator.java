@@ -44,12 +44,11 @@ final class DeadEntryEstimator {
   /** Searches {@code runs} where files are written, then calls {@code then} on the owner. */
   static <V> void search(RunFolder folder, List<SortedRun<V>> runs, Consumer<Found<V>> then) {
     runs.forEach(SortedRun::retain);
-    folder.write(
-        () -> {
-          Found<V> found = searchNow(folder, runs);
-          runs.forEach(SortedRun::release);
-          folder.own(() -> then.accept(found));
-        });
+    folder.write(() -> {
+      Found<V> found = searchNow(folder, runs);
+      runs.forEach(SortedRun::release);
+      folder.own(() -> then.accept(found));
+    });
   }
 
   private static <V> Found<V> searchNow(RunFolder folder, List<SortedRun<V>> runs) {

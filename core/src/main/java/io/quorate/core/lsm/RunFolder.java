@@ -121,14 +121,13 @@ public final class RunFolder {
   <V> CompletableFuture<V> read(
       RunReaderPool readers, Function<RunBlock, V> read, Runnable release) {
     try {
-      return readers.submit(
-          buffer -> {
-            try {
-              return read.apply(buffer);
-            } finally {
-              release.run();
-            }
-          });
+      return readers.submit(buffer -> {
+        try {
+          return read.apply(buffer);
+        } finally {
+          release.run();
+        }
+      });
     } catch (RejectedExecutionException e) {
       release.run();
       return CompletableFuture.failedFuture(
@@ -182,14 +181,13 @@ public final class RunFolder {
   }
 
   private synchronized void deleteUnused() {
-    unused.removeIf(
-        name -> {
-          boolean free = !isReferred(name);
-          if (free) {
-            write(() -> deleteIfFree(name));
-          }
-          return free;
-        });
+    unused.removeIf(name -> {
+      boolean free = !isReferred(name);
+      if (free) {
+        write(() -> deleteIfFree(name));
+      }
+      return free;
+    });
   }
 
   private boolean isReferred(String name) {

@@ -75,13 +75,12 @@ public final class StoreClaims {
     public <T> CompletableFuture<T> whenFree(Supplier<CompletableFuture<T>> opening) {
       CompletableFuture<T> result = new CompletableFuture<>();
       (free.isDone() ? during(opening) : free.thenCompose(done -> opening.get()))
-          .whenComplete(
-              (opened, failure) -> {
-                if (failure != null) {
-                  end.close();
-                }
-                FutureCombinators.settle(result, opened, failure);
-              });
+          .whenComplete((opened, failure) -> {
+            if (failure != null) {
+              end.close();
+            }
+            FutureCombinators.settle(result, opened, failure);
+          });
       return result;
     }
   }
@@ -109,18 +108,15 @@ public final class StoreClaims {
   /** Claims a store before it opens any file or service. */
   public Claim claim(ComponentId id) {
     Slot slot = slotOf(id);
-    return slot.locked(
-        () -> {
-          if (slot.opening > 0) {
-            return new Claim(true, slot.released, () -> {});
-          }
-          slot.claims.incrementAndGet();
-          AtomicBoolean ended = new AtomicBoolean();
-          return new Claim(
-              false,
-              endMaintenance(id),
-              () -> slot.claims.addAndGet(ended.getAndSet(true) ? 0 : -1));
-        });
+    return slot.locked(() -> {
+      if (slot.opening > 0) {
+        return new Claim(true, slot.released, () -> {});
+      }
+      slot.claims.incrementAndGet();
+      AtomicBoolean ended = new AtomicBoolean();
+      return new Claim(
+          false, endMaintenance(id), () -> slot.claims.addAndGet(ended.getAndSet(true) ? 0 : -1));
+    });
   }
 
   /**
@@ -133,12 +129,11 @@ public final class StoreClaims {
       return own;
     }
     List<Claim> all = new ArrayList<>(List.of(own));
-    slots.forEach(
-        (other, slot) -> {
-          if (!other.equals(id) && slot.directories.contains(directory)) {
-            all.add(claim(other));
-          }
-        });
+    slots.forEach((other, slot) -> {
+      if (!other.equals(id) && slot.directories.contains(directory)) {
+        all.add(claim(other));
+      }
+    });
     return new Claim(
         false,
         FutureCombinators.each(all, Claim::free),
@@ -155,20 +150,19 @@ public final class StoreClaims {
   public Optional<Lifecycle> maintain(
       ComponentId id, Catalog.Entry entry, Supplier<Lifecycle> opening) {
     Slot slot = slotOf(id);
-    return slot.locked(
-        () -> {
-          if (slot.claims.get() > 0 || slot.maintained.isPresent() || !slot.released.isDone()) {
-            return Optional.empty();
-          }
-          slot.directories = entry.spec().directories();
-          slot.opening = entry.generation();
-          try {
-            slot.maintained = Optional.of(opening.get());
-          } finally {
-            slot.opening = 0;
-          }
-          return slot.maintained;
-        });
+    return slot.locked(() -> {
+      if (slot.claims.get() > 0 || slot.maintained.isPresent() || !slot.released.isDone()) {
+        return Optional.empty();
+      }
+      slot.directories = entry.spec().directories();
+      slot.opening = entry.generation();
+      try {
+        slot.maintained = Optional.of(opening.get());
+      } finally {
+        slot.opening = 0;
+      }
+      return slot.maintained;
+    });
   }
 
   /** The generation of {@code id}, if the calling thread is inside {@link #maintain} for it. */
@@ -182,14 +176,13 @@ public final class StoreClaims {
   /** Closes the maintained instance, if any. Completes when it has released its files. */
   public CompletableFuture<Void> endMaintenance(ComponentId id) {
     Slot slot = slotOf(id);
-    return slot.locked(
-        () -> {
-          if (slot.maintained.isPresent()) {
-            Lifecycle store = slot.maintained.get();
-            slot.maintained = Optional.empty();
-            slot.released = store.shutdown().exceptionally(reportedByItsStatus -> null);
-          }
-          return slot.released;
-        });
+    return slot.locked(() -> {
+      if (slot.maintained.isPresent()) {
+        Lifecycle store = slot.maintained.get();
+        slot.maintained = Optional.empty();
+        slot.released = store.shutdown().exceptionally(reportedByItsStatus -> null);
+      }
+      return slot.released;
+    });
   }
 }

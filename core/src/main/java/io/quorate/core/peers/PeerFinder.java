@@ -301,11 +301,10 @@ public final class PeerFinder {
     directory.preferredBy(self.id()).stream()
         .limit(FEW)
         .filter(node -> !connected.contains(node))
-        .forEach(
-            node -> {
-              directory.tried(node);
-              greet(node);
-            });
+        .forEach(node -> {
+          directory.tried(node);
+          greet(node);
+        });
   }
 
   /** Checks the node without contact for the longest time, and removes it after some hours. */
@@ -314,13 +313,11 @@ public final class PeerFinder {
     directory
         .longestUnseen(connected, now)
         .filter(node -> directory.unseenNanos(node.id(), now) > DOUBT_NANOS)
-        .ifPresent(
-            node ->
-                environment
-                    .transport()
-                    .meet(node.address())
-                    .thenAccept(
-                        met -> scope.execute(() -> answered(node, met.contains(node.id())))));
+        .ifPresent(node ->
+            environment
+                .transport()
+                .meet(node.address())
+                .thenAccept(met -> scope.execute(() -> answered(node, met.contains(node.id())))));
   }
 
   private void answered(AnnouncedAddress node, boolean isThere) {

@@ -47,21 +47,19 @@ public final class LevelProbe {
       PeerChannel channel, NodeId peer, int level, Duration timeout) {
     return channel
         .request(peer, new byte[] {MARK}, timeout)
-        .handle(
-            (answer, failure) -> {
-              if (failure != null
-                  && Result.ofFailure(failure) instanceof Result.Unreachable<?> unreachable) {
-                throw new RefusedException(
-                    "the level of " + peer + " is unknown: " + FailureInspector.reason(failure),
-                    unreachable.failure());
-              }
-              // Any response proves a connection, so the transport has seen the peer's handshake.
-              int stated =
-                  answer != null && answer.length == 2 && answer[0] == MARK ? answer[1] : 1;
-              if (Math.max(stated, channel.level(peer)) < level) {
-                throw new OlderPeerException(peer, level);
-              }
-              return null;
-            });
+        .handle((answer, failure) -> {
+          if (failure != null
+              && Result.ofFailure(failure) instanceof Result.Unreachable<?> unreachable) {
+            throw new RefusedException(
+                "the level of " + peer + " is unknown: " + FailureInspector.reason(failure),
+                unreachable.failure());
+          }
+          // Any response proves a connection, so the transport has seen the peer's handshake.
+          int stated = answer != null && answer.length == 2 && answer[0] == MARK ? answer[1] : 1;
+          if (Math.max(stated, channel.level(peer)) < level) {
+            throw new OlderPeerException(peer, level);
+          }
+          return null;
+        });
   }
 }

@@ -100,12 +100,11 @@ public final class PeerChannel implements AutoCloseable {
     long sentNanos = scope.nowNanos();
     CompletableFuture<byte[]> answer = requestAdmitted(to, payload, timeout);
     // The caller gets the original future, so it sees a failure and can cancel the request.
-    answer.whenComplete(
-        (bytes, failure) -> {
-          if (failure == null) {
-            roundTrips.add(to, scope.nowNanos() - sentNanos);
-          }
-        });
+    answer.whenComplete((bytes, failure) -> {
+      if (failure == null) {
+        roundTrips.add(to, scope.nowNanos() - sentNanos);
+      }
+    });
     return answer;
   }
 

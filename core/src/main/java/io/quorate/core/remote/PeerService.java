@@ -208,12 +208,11 @@ public final class PeerService<Q, A> implements AutoCloseable {
       }
       answering
           .thenAccept(answer -> respond(request, protocol.answers().encoder().apply(answer)))
-          .whenComplete(
-              (sent, failure) -> {
-                if (failure != null) {
-                  reject(request, FailureInspector.cause(failure));
-                }
-              });
+          .whenComplete((sent, failure) -> {
+            if (failure != null) {
+              reject(request, FailureInspector.cause(failure));
+            }
+          });
     }
 
     private void respond(Request request, byte[] answer) {

@@ -380,16 +380,14 @@ public final class RangeCopy {
 
     private <T> void await(CompletableFuture<T> step, BiConsumer<T, Throwable> next) {
       steps++;
-      step.whenComplete(
-          (value, failure) ->
-              onLoop(
-                  () -> {
-                    next.accept(value, FailureInspector.cause(failure));
-                    if (--steps == 0) {
-                      settle();
-                    }
-                    send();
-                  }));
+      step.whenComplete((value, failure) ->
+          onLoop(() -> {
+            next.accept(value, FailureInspector.cause(failure));
+            if (--steps == 0) {
+              settle();
+            }
+            send();
+          }));
     }
 
     /** Decides how the copy goes on while no step is in progress. */

@@ -81,19 +81,17 @@ public final class RequestTimeouts {
     // Callers get the later stage, so that they see the measurement of their own request.
     return request
         .apply(Duration.ofNanos(timeoutNanos))
-        .whenComplete(
-            (answer, failure) -> {
-              long nanos = clock.monotonicNanos() - sentNanos;
-              if (failure == null
-                  || FailureInspector.cause(failure) instanceof PeerRefusedException) {
-                responded(to, peer, nanos, failure != null);
-              } else if (nanos >= timeoutNanos - timeoutNanos / 16) {
-                // Timers may fire slightly early by this clock.
-                timedOut(peer, round, !OperationException.hadNoEffect(failure));
-              } else {
-                remove(to);
-              }
-            });
+        .whenComplete((answer, failure) -> {
+          long nanos = clock.monotonicNanos() - sentNanos;
+          if (failure == null || FailureInspector.cause(failure) instanceof PeerRefusedException) {
+            responded(to, peer, nanos, failure != null);
+          } else if (nanos >= timeoutNanos - timeoutNanos / 16) {
+            // Timers may fire slightly early by this clock.
+            timedOut(peer, round, !OperationException.hadNoEffect(failure));
+          } else {
+            remove(to);
+          }
+        });
   }
 
   private synchronized void responded(NodeId to, Peer peer, long nanos, boolean refused) {

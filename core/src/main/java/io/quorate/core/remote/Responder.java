@@ -29,11 +29,10 @@ public interface Responder<Q, A> {
   /** Turns each failure of {@code answer} into a refusal, for a request that is safe to repeat. */
   static <A> CompletableFuture<A> refusingOnFailure(Supplier<CompletableFuture<A>> answer) {
     return FutureCombinators.begun(answer)
-        .exceptionally(
-            failure -> {
-              throw new RefusedException(
-                  FailureInspector.reason(failure), FailureInspector.cause(failure));
-            });
+        .exceptionally(failure -> {
+          throw new RefusedException(
+              FailureInspector.reason(failure), FailureInspector.cause(failure));
+        });
   }
 
   /** A responder that has each answer at once. */

@@ -109,15 +109,14 @@ final class TrafficGate {
       flying++;
       FutureCombinators.begun(
               () -> held.send.apply(Math.max(1, held.deadlineNanos - scope.nowNanos())))
-          .whenComplete(
-              (answer, failure) -> {
-                claim.ended(failure == null);
-                // The measurements of a peer that has failed are dropped, since it may have left.
-                if (--flying == 0 && failure != null && isEmpty()) {
-                  lanes.remove(route, this);
-                }
-                FutureCombinators.settle(held.answer, answer, failure);
-              });
+          .whenComplete((answer, failure) -> {
+            claim.ended(failure == null);
+            // The measurements of a peer that has failed are dropped, since it may have left.
+            if (--flying == 0 && failure != null && isEmpty()) {
+              lanes.remove(route, this);
+            }
+            FutureCombinators.settle(held.answer, answer, failure);
+          });
     }
   }
 

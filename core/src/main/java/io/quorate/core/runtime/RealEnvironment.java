@@ -273,12 +273,9 @@ public final class RealEnvironment implements Environment {
 
   @Override
   public Storage storage() {
-    return storage.orElseThrow(
-        () ->
-            new IllegalStateException(
-                "node "
-                    + self()
-                    + " has no data directory: use EnvironmentOptions.withDataDirectory"));
+    return storage.orElseThrow(() ->
+        new IllegalStateException(
+            "node " + self() + " has no data directory: use EnvironmentOptions.withDataDirectory"));
   }
 
   @Override

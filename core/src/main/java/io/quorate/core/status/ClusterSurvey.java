@@ -93,12 +93,11 @@ public final class ClusterSurvey {
     SortedMap<String, SortedMap<ComponentId, String>> losses = new TreeMap<>();
     catalog()
         .members()
-        .forEach(
-            (node, member) -> {
-              if (member.state() == Catalog.Member.State.REMOVED && !member.lost().isEmpty()) {
-                losses.put(node.value(), member.lost());
-              }
-            });
+        .forEach((node, member) -> {
+          if (member.state() == Catalog.Member.State.REMOVED && !member.lost().isEmpty()) {
+            losses.put(node.value(), member.lost());
+          }
+        });
     return losses;
   }
 
@@ -300,11 +299,10 @@ public final class ClusterSurvey {
     List<List<ReportedComponent>> all = components(part -> kinds.contains(part.kind()));
     List<List<ReportedComponent>> named =
         all.stream()
-            .filter(
-                parts ->
-                    name.isEmpty()
-                        || parts.get(0).name().equals(name)
-                        || parts.get(0).title().equals(name))
+            .filter(parts ->
+                name.isEmpty()
+                    || parts.get(0).name().equals(name)
+                    || parts.get(0).title().equals(name))
             .toList();
     if (named.size() == 1) {
       return best(named.get(0));

@@ -72,13 +72,12 @@ final class ComponentRules {
 
   private Optional<HealthFinding> missingArtifact(String problem, ComponentId id) {
     return now.missingArtifact(id)
-        .map(
-            missing ->
-                new HealthFinding(
-                    problem,
-                    "The artifact " + missing + ", so the data can be neither moved nor saved.",
-                    "Add that artifact to the application, and restart these nodes. A shaded jar"
-                        + " must merge the files in META-INF/services."));
+        .map(missing ->
+            new HealthFinding(
+                problem,
+                "The artifact " + missing + ", so the data can be neither moved nor saved.",
+                "Add that artifact to the application, and restart these nodes. A shaded jar"
+                    + " must merge the files in META-INF/services."));
   }
 
   /** A component that has not begun has no members, so it leaves no gap. */
@@ -125,18 +124,17 @@ final class ComponentRules {
                     + " it again. To use copies as a cluster of their own, see quorate fork."));
       }
     }
-    byCluster.forEach(
-        (id, nodes) ->
-            findings.add(
-                new HealthFinding(
-                    "Nodes of another cluster are refused: " + PhraseFormatter.names(nodes) + ".",
-                    "They belong to cluster "
-                        + id
-                        + ". They have its directories, copied directories or former addresses of"
-                        + " this one, or the initial members have bootstrapped twice (split"
-                        + " brain).",
-                    "Decide which cluster has the data. Stop the nodes of the other one, or start"
-                        + " them with their own or with empty directories.")));
+    byCluster.forEach((id, nodes) ->
+        findings.add(
+            new HealthFinding(
+                "Nodes of another cluster are refused: " + PhraseFormatter.names(nodes) + ".",
+                "They belong to cluster "
+                    + id
+                    + ". They have its directories, copied directories or former addresses of"
+                    + " this one, or the initial members have bootstrapped twice (split"
+                    + " brain).",
+                "Decide which cluster has the data. Stop the nodes of the other one, or start"
+                    + " them with their own or with empty directories.")));
   }
 
   private void checkUnopened(ComponentCoverageGap gap) {
@@ -201,12 +199,11 @@ final class ComponentRules {
       group
           .voters()
           .forEach(node -> voters.merge(now.node(node).zone().orElse(""), 1, Integer::sum));
-      voters.forEach(
-          (zone, count) -> {
-            if (spread && !zone.isEmpty() && 2 * count >= group.voters().size()) {
-              groupsByZone.computeIfAbsent(zone, first -> new ArrayList<>()).add(group.name());
-            }
-          });
+      voters.forEach((zone, count) -> {
+        if (spread && !zone.isEmpty() && 2 * count >= group.voters().size()) {
+          groupsByZone.computeIfAbsent(zone, first -> new ArrayList<>()).add(group.name());
+        }
+      });
     }
     List<String> warnings = new ArrayList<>(openAccess());
     warnings.addAll(missingGrants());
@@ -218,24 +215,22 @@ final class ComponentRules {
         .ifPresent(
             group -> warnings.add("With two nodes, the cluster survives no failure. Add a third."));
     now.entries()
-        .forEach(
-            (id, entry) -> {
-              if (entry.phase() == Phase.DROPPING) {
-                warnings.add(
-                    id
-                        + " is dropped, but still has files on "
-                        + PhraseFormatter.names(entry.holders())
-                        + ".");
-              }
-            });
+        .forEach((id, entry) -> {
+          if (entry.phase() == Phase.DROPPING) {
+            warnings.add(
+                id
+                    + " is dropped, but still has files on "
+                    + PhraseFormatter.names(entry.holders())
+                    + ".");
+          }
+        });
     groupsByZone.entrySet().stream()
-        .map(
-            each ->
-                "Without zone "
-                    + each.getKey()
-                    + ", there would be no majority for "
-                    + PhraseFormatter.names(each.getValue())
-                    + ". Use three zones with equally many nodes.")
+        .map(each ->
+            "Without zone "
+                + each.getKey()
+                + ", there would be no majority for "
+                + PhraseFormatter.names(each.getValue())
+                + ". Use three zones with equally many nodes.")
         .forEach(warnings::add);
     return warnings;
   }
@@ -245,12 +240,11 @@ final class ComponentRules {
     int failures = Math.min(2, (now.nodes().size() - 1) / 2);
     List<String> warnings = new ArrayList<>();
     now.entries()
-        .forEach(
-            (id, entry) -> {
-              if (ComponentKinds.hasStandbys(id.kind()) && entry.holdsData()) {
-                fewHolders(id, entry, failures).ifPresent(warnings::add);
-              }
-            });
+        .forEach((id, entry) -> {
+          if (ComponentKinds.hasStandbys(id.kind()) && entry.holdsData()) {
+            fewHolders(id, entry, failures).ifPresent(warnings::add);
+          }
+        });
     return warnings;
   }
 
@@ -277,13 +271,12 @@ final class ComponentRules {
     return now.up().stream()
         .flatMap(node -> node.parts().stream())
         .filter(part -> part.status().isNot(HealthAspect.PURGING))
-        .map(
-            part ->
-                "In "
-                    + part.title()
-                    + ", "
-                    + part.status().condition(HealthAspect.PURGING).message()
-                    + ".")
+        .map(part ->
+            "In "
+                + part.title()
+                + ", "
+                + part.status().condition(HealthAspect.PURGING).message()
+                + ".")
         .distinct()
         .toList();
   }
@@ -294,11 +287,10 @@ final class ComponentRules {
         .flatMap(part -> part.detail(ComponentDetail.Topics.class).stream())
         .flatMap(topics -> topics.missingGrants().stream())
         .distinct()
-        .map(
-            line ->
-                "A client works in a consumer group with only the right to read. If it is a worker,"
-                    + " add this line to the file of rights: "
-                    + line)
+        .map(line ->
+            "A client works in a consumer group with only the right to read. If it is a worker,"
+                + " add this line to the file of rights: "
+                + line)
         .toList();
   }
 

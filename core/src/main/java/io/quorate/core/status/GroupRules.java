@@ -34,14 +34,13 @@ final class GroupRules {
     now.ofKind("sharded").forEach(parts -> checkShards(parts.get(0)));
     List<HealthFinding> findings = new ArrayList<>();
     lost.forEach((survivor, groups) -> findings.add(majorityLost(survivor, groups)));
-    found.forEach(
-        (finding, groups) ->
-            findings.add(
-                new HealthFinding(
-                    finding.problem().replace(GROUPS, PhraseFormatter.names(groups)),
-                    finding.cause(),
-                    finding.remedy(),
-                    finding.command())));
+    found.forEach((finding, groups) ->
+        findings.add(
+            new HealthFinding(
+                finding.problem().replace(GROUPS, PhraseFormatter.names(groups)),
+                finding.cause(),
+                finding.remedy(),
+                finding.command())));
     return findings;
   }
 

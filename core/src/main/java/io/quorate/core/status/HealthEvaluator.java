@@ -115,11 +115,10 @@ public final class HealthEvaluator {
         .filter(gap -> gap.outage() && !gap.pending() && !isUnused(survey, gap.id()))
         .findFirst()
         .map(gap -> gap.id().kind() + " " + gap.id().name() + " has no quorum")
-        .or(
-            () ->
-                ProbeRules.notServingRequests(survey.node(node)).stream()
-                    .findFirst()
-                    .map(id -> title(id) + " is not ready\n" + reason(survey.node(node), id)))
+        .or(() ->
+            ProbeRules.notServingRequests(survey.node(node)).stream()
+                .findFirst()
+                .map(id -> title(id) + " is not ready\n" + reason(survey.node(node), id)))
         .or(() -> ProbeRules.stall(survey.node(node)))
         .or(() -> Optional.of(node + " has made no report").filter(any -> !survey.isUp(node)));
   }
@@ -195,22 +194,21 @@ public final class HealthEvaluator {
       Collection<NodeId> leaving,
       Collection<NodeId> staying) {
     List<String> obstacles = new ArrayList<>();
-    entries.forEach(
-        (id, entry) -> {
-          List<NodeId> closed =
-              mustOpen(id, entry, survey, reachable(survey, leaving), reachable(survey, staying));
-          if (!closed.isEmpty()) {
-            obstacles.add(
-                id
-                    + " is not open on "
-                    + PhraseFormatter.names(closed)
-                    + ", so its data cannot move; "
-                    + survey
-                        .missingArtifact(id)
-                        .map(missing -> "the artifact " + missing + ", so add it there")
-                        .orElse("open it there, or drop it"));
-          }
-        });
+    entries.forEach((id, entry) -> {
+      List<NodeId> closed =
+          mustOpen(id, entry, survey, reachable(survey, leaving), reachable(survey, staying));
+      if (!closed.isEmpty()) {
+        obstacles.add(
+            id
+                + " is not open on "
+                + PhraseFormatter.names(closed)
+                + ", so its data cannot move; "
+                + survey
+                    .missingArtifact(id)
+                    .map(missing -> "the artifact " + missing + ", so add it there")
+                    .orElse("open it there, or drop it"));
+      }
+    });
     return obstacles;
   }
 
@@ -227,13 +225,12 @@ public final class HealthEvaluator {
         .sorted()
         .filter(
             id -> !entries.containsKey(id) || entries.get(id).holders().contains(NodeId.of(node)))
-        .filter(
-            id ->
-                survey
-                    .node(node)
-                    .part(id)
-                    .filter(part -> !part.status().isNot(HealthAspect.RUNNING))
-                    .isEmpty())
+        .filter(id ->
+            survey
+                .node(node)
+                .part(id)
+                .filter(part -> !part.status().isNot(HealthAspect.RUNNING))
+                .isEmpty())
         .toList();
   }
 

@@ -14,9 +14,8 @@ public record HealthFinding(String problem, String cause, String remedy, Optiona
   public HealthFinding run(String... arguments) {
     String line =
         Arrays.stream(arguments)
-            .map(
-                word ->
-                    word.matches("[\\w./,=:-]+") ? word : "'" + word.replace("'", "'\\''") + "'")
+            .map(word ->
+                word.matches("[\\w./,=:-]+") ? word : "'" + word.replace("'", "'\\''") + "'")
             .collect(Collectors.joining(" ", "quorate ", " --execute"));
     return new HealthFinding(problem, cause, remedy, Optional.of(line));
   }

@@ -85,11 +85,10 @@ final class NodeRules {
   private List<String> listed() {
     return now.ofKind("list").stream()
         .map(now::best)
-        .filter(
-            list ->
-                list.detail(ComponentDetail.Membership.class)
-                    .filter(ComponentDetail.Membership::changing)
-                    .isPresent())
+        .filter(list ->
+            list.detail(ComponentDetail.Membership.class)
+                .filter(ComponentDetail.Membership::changing)
+                .isPresent())
         .flatMap(list -> list.status().members().stream())
         .toList();
   }
@@ -210,9 +209,8 @@ final class NodeRules {
     // A node that the placement does not include yet has lost nothing.
     long replicas =
         parts.stream()
-            .filter(
-                part ->
-                    waiting.contains(part.node()) && part.status().members().contains(part.node()))
+            .filter(part ->
+                waiting.contains(part.node()) && part.status().members().contains(part.node()))
             .count();
     findings.add(
         replicas > parts.get(0).status().spare().orElse(0L)

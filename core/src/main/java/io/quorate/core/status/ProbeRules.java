@@ -18,10 +18,9 @@ final class ProbeRules {
     List<ComponentId> pending =
         node.membership().map(ComponentDetail.Cluster::pending).orElse(List.of());
     return node.parts().stream()
-        .filter(
-            part ->
-                part.status().isNot(HealthAspect.RUNNING)
-                    || !part.status().isReady() && !pending.contains(part.id()))
+        .filter(part ->
+            part.status().isNot(HealthAspect.RUNNING)
+                || !part.status().isReady() && !pending.contains(part.id()))
         .map(ReportedComponent::id)
         .toList();
   }
@@ -36,13 +35,12 @@ final class ProbeRules {
     return node.parts().stream()
         .filter(part -> part.status().isNot(HealthAspect.PROGRESSING))
         .findFirst()
-        .map(
-            part ->
-                part.kind()
-                    + " "
-                    + part.id().name()
-                    + " has been waiting for too long\n"
-                    + part.status().condition(HealthAspect.PROGRESSING).message());
+        .map(part ->
+            part.kind()
+                + " "
+                + part.id().name()
+                + " has been waiting for too long\n"
+                + part.status().condition(HealthAspect.PROGRESSING).message());
   }
 
   /** See {@link HealthEvaluator#reason}. */
@@ -52,11 +50,10 @@ final class ProbeRules {
         .flatMap(its -> its.failure().or(its::unreported))
         .or(() -> node.part(id).filter(ProbeRules::hasDiverged).flatMap(ProbeRules::obstacle))
         .or(() -> node.membership().flatMap(cluster -> reason(cluster, id)))
-        .or(
-            () ->
-                status
-                    .map(its -> its.condition(HealthAspect.SERVING).message())
-                    .filter(text -> !text.isEmpty()))
+        .or(() ->
+            status
+                .map(its -> its.condition(HealthAspect.SERVING).message())
+                .filter(text -> !text.isEmpty()))
         .orElse("it does not have its data yet");
   }
 

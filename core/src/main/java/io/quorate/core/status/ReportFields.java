@@ -54,11 +54,10 @@ record ReportFields(Map<String, Object> map) {
 
   <E extends Enum<E>> Optional<E> constant(String name, Class<E> type) {
     return text(name)
-        .flatMap(
-            text ->
-                Stream.of(type.getEnumConstants())
-                    .filter(each -> each.name().equalsIgnoreCase(text))
-                    .findFirst());
+        .flatMap(text ->
+            Stream.of(type.getEnumConstants())
+                .filter(each -> each.name().equalsIgnoreCase(text))
+                .findFirst());
   }
 
   ReportFields child(String name) {
@@ -71,11 +70,8 @@ record ReportFields(Map<String, Object> map) {
 
   List<ReportFields> children(String name) {
     return items(name)
-        .flatMap(
-            item ->
-                item instanceof Map<?, ?> nested
-                    ? Stream.of(of(nested))
-                    : Stream.<ReportFields>empty())
+        .flatMap(item ->
+            item instanceof Map<?, ?> nested ? Stream.of(of(nested)) : Stream.<ReportFields>empty())
         .toList();
   }
 

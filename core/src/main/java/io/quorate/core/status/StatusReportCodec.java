@@ -231,13 +231,9 @@ public final class StatusReportCodec {
     List<Map<String, Object>> lost = new ArrayList<>();
     member
         .lost()
-        .forEach(
-            (id, reason) ->
-                lost.add(
-                    new ReportFields()
-                        .put("component", id.toString())
-                        .put("reason", reason)
-                        .map()));
+        .forEach((id, reason) ->
+            lost.add(
+                new ReportFields().put("component", id.toString()).put("reason", reason).map()));
     return new ReportFields()
         .put("node", node.value())
         .put("state", member.state())
@@ -350,10 +346,9 @@ public final class StatusReportCodec {
     all.put(
         HealthAspect.RUNNING,
         in.text("unreported")
-            .map(
-                why ->
-                    new HealthCondition(
-                        HealthCondition.Truth.UNKNOWN, HealthCondition.Reason.NO_REPORT, why))
+            .map(why ->
+                new HealthCondition(
+                    HealthCondition.Truth.UNKNOWN, HealthCondition.Reason.NO_REPORT, why))
             .orElse(
                 HealthCondition.of(
                     !in.map().containsKey("failure"), in.text("failure").orElse(""))));

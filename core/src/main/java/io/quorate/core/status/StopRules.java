@@ -27,12 +27,9 @@ record StopRules(String node) {
     if (!reasons.isEmpty()) {
       survey.up().stream()
           .filter(other -> other.hasHungDisk() && !other.name().equals(node))
-          .forEach(
-              other ->
-                  reasons.add(
-                      "The disk of "
-                          + other.name()
-                          + " hangs; repair or replace that node first."));
+          .forEach(other ->
+              reasons.add(
+                  "The disk of " + other.name() + " hangs; repair or replace that node first."));
     }
     addUnknown(survey, reasons);
     return reasons;
@@ -177,18 +174,16 @@ record StopRules(String node) {
       // A learner may have to replace a voter, and cannot become ready again without a majority.
       if ((votes || group.members().contains(node)) && matters(survey, group.replicas())) {
         whyNoMajority(survey, group)
-            .ifPresent(
-                cause ->
-                    byCause.computeIfAbsent(cause, first -> new ArrayList<>()).add(group.name()));
+            .ifPresent(cause ->
+                byCause.computeIfAbsent(cause, first -> new ArrayList<>()).add(group.name()));
       }
     }
     return byCause.entrySet().stream()
-        .map(
-            each ->
-                PhraseFormatter.names(each.getValue())
-                    + " would have no majority: "
-                    + each.getKey()
-                    + ".")
+        .map(each ->
+            PhraseFormatter.names(each.getValue())
+                + " would have no majority: "
+                + each.getKey()
+                + ".")
         .toList();
   }
 
@@ -207,10 +202,9 @@ record StopRules(String node) {
           part.replica()
               .obstacle()
               .or(() -> replay(survey, group, part))
-              .or(
-                  () ->
-                      Optional.of("the disk hangs")
-                          .filter(any -> survey.node(part.node()).hasHungDisk()));
+              .or(() ->
+                  Optional.of("the disk hangs")
+                      .filter(any -> survey.node(part.node()).hasHungDisk()));
       if (obstacle.isPresent()) {
         absent.add(part.node());
         if (!group.hasQuorumWithout(absent)) {
@@ -251,10 +245,9 @@ record StopRules(String node) {
     List<String> down =
         partners.stream()
             .filter(partner -> !partner.equals(node))
-            .filter(
-                partner ->
-                    survey.node(partner).hasHungDisk()
-                        || parts.stream().noneMatch(part -> serves(part, partner)))
+            .filter(partner ->
+                survey.node(partner).hasHungDisk()
+                    || parts.stream().noneMatch(part -> serves(part, partner)))
             .toList();
     if (store.members().contains(node) && down.size() >= store.spare().orElseThrow()) {
       reasons.add(

@@ -55,9 +55,8 @@ class StoreIdentityTest {
     List<Environment> nodes = List.of(start(system, first), start(system, second));
     connect(nodes.get(0), nodes.get(1));
     Report store = Report.of("members", List.of(first, second));
-    nodes.forEach(
-        node ->
-            Admin.of(node).register("store", "s", () -> CompletableFuture.completedFuture(store)));
+    nodes.forEach(node ->
+        Admin.of(node).register("store", "s", () -> CompletableFuture.completedFuture(store)));
     for (Environment node : nodes) {
       new Scope(node.eventLoop("test"), node.clock(), "test")
           .repeat(

@@ -56,19 +56,17 @@ class ListenerRegistryTest {
     CountDownLatch never = new CountDownLatch(1);
     BlockingQueue<Integer> heard = new LinkedBlockingQueue<>();
     BlockingQueue<Integer> heardByThrowing = new LinkedBlockingQueue<>();
-    listeners.add(
-        event -> {
-          try {
-            never.await();
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-          }
-        });
-    listeners.add(
-        event -> {
-          heardByThrowing.add(event);
-          throw new AssertionError("planted");
-        });
+    listeners.add(event -> {
+      try {
+        never.await();
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    });
+    listeners.add(event -> {
+      heardByThrowing.add(event);
+      throw new AssertionError("planted");
+    });
     listeners.add(heard::add);
 
     listeners.tell(1);

@@ -73,14 +73,13 @@ class ReplyFutureTest {
     ReplyFuture<String> reply = new ReplyFuture<>(environment);
     CompletableFuture<String> onLoop = new CompletableFuture<>();
 
-    loop.execute(
-        () -> {
-          try {
-            onLoop.complete(reply.join());
-          } catch (IllegalStateException e) {
-            onLoop.completeExceptionally(e);
-          }
-        });
+    loop.execute(() -> {
+      try {
+        onLoop.complete(reply.join());
+      } catch (IllegalStateException e) {
+        onLoop.completeExceptionally(e);
+      }
+    });
 
     assertThatThrownBy(onLoop::join)
         .isInstanceOf(CompletionException.class)

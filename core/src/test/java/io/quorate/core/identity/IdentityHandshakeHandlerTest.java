@@ -41,9 +41,8 @@ class IdentityHandshakeHandlerTest {
     return simulation.await(
         client
             .request(SERVER, HexFormat.of().parseHex(hex), Duration.ofSeconds(5))
-            .handle(
-                (answer, failure) ->
-                    failure == null ? HexFormat.of().formatHex(answer) : failure.getMessage()),
+            .handle((answer, failure) ->
+                failure == null ? HexFormat.of().formatHex(answer) : failure.getMessage()),
         Duration.ofMinutes(1));
   }
 

@@ -56,10 +56,9 @@ class ScopeTest {
   void work_that_throws_fails_only_its_call() {
     RuntimeException problem = new IllegalArgumentException("too large");
     CompletableFuture<Void> call =
-        scope.call(
-            () -> {
-              throw problem;
-            });
+        scope.call(() -> {
+          throw problem;
+        });
 
     assertThat(failureOf(call)).isSameAs(problem);
     assertThat(failureOf(scope.call(() -> completedFuture(1)))).isNull();

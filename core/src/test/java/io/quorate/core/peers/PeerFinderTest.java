@@ -126,15 +126,14 @@ class PeerFinderTest {
   /** Sends requests until {@code peer} has been found and answers. */
   private static void ask(Endpoint from, NodeId peer, CompletableFuture<byte[]> answer) {
     from.request(peer, new byte[] {7}, SECOND)
-        .whenComplete(
-            (value, failure) -> {
-              if (failure == null) {
-                answer.complete(value);
-              } else {
-                CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS)
-                    .execute(() -> ask(from, peer, answer));
-              }
-            });
+        .whenComplete((value, failure) -> {
+          if (failure == null) {
+            answer.complete(value);
+          } else {
+            CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS)
+                .execute(() -> ask(from, peer, answer));
+          }
+        });
   }
 
   @Test

@@ -163,13 +163,12 @@ class PeerChannelTest {
 
   @Test
   void a_small_request_overtakes_waiting_ones_unless_it_is_sent_in_order() {
-    loop.execute(
-        () -> {
-          channel.requestInOrder(B, LARGE, MINUTE);
-          channel.requestInOrder(B, new byte[5_000], MINUTE);
-          channel.requestInOrder(B, new byte[2], MINUTE);
-          channel.request(B, SMALL, MINUTE, Traffic.FOREGROUND, 0);
-        });
+    loop.execute(() -> {
+      channel.requestInOrder(B, LARGE, MINUTE);
+      channel.requestInOrder(B, new byte[5_000], MINUTE);
+      channel.requestInOrder(B, new byte[2], MINUTE);
+      channel.request(B, SMALL, MINUTE, Traffic.FOREGROUND, 0);
+    });
     assertThat(receivedSizes()).containsExactly(LARGE.length, 1);
 
     received.get(0).respond(SMALL);

@@ -23,15 +23,14 @@ class SegmentWindowTest {
       SegmentWindow sums = new SegmentWindow(node, scope, "sums", 3);
       SegmentWindow relays = new SegmentWindow(node, scope, "relays", 3);
       CompletableFuture<Void> checked =
-          scope.call(
-              () -> {
-                CongestionWindow.Piece round = relays.sent(ROUND_BYTES);
-                assertThat(sums.admits(2, ROUND_BYTES)).isTrue();
-                assertThat(sums.admits(3, ROUND_BYTES)).isFalse();
-                relays.ended(round, true);
-                assertThat(sums.admits(3, ROUND_BYTES)).isTrue();
-                return CompletableFuture.<Void>completedFuture(null);
-              });
+          scope.call(() -> {
+            CongestionWindow.Piece round = relays.sent(ROUND_BYTES);
+            assertThat(sums.admits(2, ROUND_BYTES)).isTrue();
+            assertThat(sums.admits(3, ROUND_BYTES)).isFalse();
+            relays.ended(round, true);
+            assertThat(sums.admits(3, ROUND_BYTES)).isTrue();
+            return CompletableFuture.<Void>completedFuture(null);
+          });
       sim.await(checked, Duration.ofSeconds(1));
     }
   }

@@ -34,11 +34,10 @@ class SendQueueTest {
     long maxBatchBytes = Long.MAX_VALUE;
 
     void offer(int bytes, String... names) {
-      scope.execute(
-          () -> {
-            List.of(names).forEach(name -> queue.add(new Item(name, bytes)));
-            queue.drain();
-          });
+      scope.execute(() -> {
+        List.of(names).forEach(name -> queue.add(new Item(name, bytes)));
+        queue.drain();
+      });
       sim.run(Duration.ofMillis(10));
     }
 

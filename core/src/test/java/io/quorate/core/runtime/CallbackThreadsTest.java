@@ -148,11 +148,10 @@ class CallbackThreadsTest {
     for (Executor each : all) {
       CompletableFuture<Boolean> next = new CompletableFuture<>();
 
-      each.execute(
-          () -> {
-            each.execute(() -> next.complete(Thread.currentThread().isInterrupted()));
-            Thread.currentThread().interrupt();
-          });
+      each.execute(() -> {
+        each.execute(() -> next.complete(Thread.currentThread().isInterrupted()));
+        Thread.currentThread().interrupt();
+      });
 
       assertThat(next.join()).isFalse();
     }
@@ -162,12 +161,11 @@ class CallbackThreadsTest {
   void a_task_may_wait_for_the_one_behind_it() {
     CompletableFuture<String> outer = new CompletableFuture<>();
 
-    executor.execute(
-        () -> {
-          CompletableFuture<String> inner = new CompletableFuture<>();
-          executor.execute(() -> inner.complete("value"));
-          outer.complete(inner.join());
-        });
+    executor.execute(() -> {
+      CompletableFuture<String> inner = new CompletableFuture<>();
+      executor.execute(() -> inner.complete("value"));
+      outer.complete(inner.join());
+    });
 
     assertThat(outer.join()).isEqualTo("value");
   }
@@ -176,10 +174,9 @@ class CallbackThreadsTest {
   void an_error_costs_nothing_but_its_task() {
     CompletableFuture<String> behind = new CompletableFuture<>();
 
-    executor.execute(
-        () -> {
-          throw new StackOverflowError("planted");
-        });
+    executor.execute(() -> {
+      throw new StackOverflowError("planted");
+    });
     executor.execute(() -> behind.complete("ran"));
 
     assertThat(behind.join()).isEqualTo("ran");
@@ -229,12 +226,11 @@ class CallbackThreadsTest {
             environment.urgentCallbackExecutor(),
             environment.blockingExecutor("files"),
             environment.eventLoop("loop"))
-        .map(
-            each -> {
-              CompletableFuture<ClassLoader> loader = new CompletableFuture<>();
-              each.execute(() -> loader.complete(Thread.currentThread().getContextClassLoader()));
-              return loader.join();
-            })
+        .map(each -> {
+          CompletableFuture<ClassLoader> loader = new CompletableFuture<>();
+          each.execute(() -> loader.complete(Thread.currentThread().getContextClassLoader()));
+          return loader.join();
+        })
         .toList();
   }
 
@@ -252,11 +248,10 @@ class CallbackThreadsTest {
   void a_task_may_close_the_environment() {
     CompletableFuture<String> closed = new CompletableFuture<>();
 
-    executor.execute(
-        () -> {
-          environment.close();
-          closed.complete("closed");
-        });
+    executor.execute(() -> {
+      environment.close();
+      closed.complete("closed");
+    });
 
     assertThat(closed.join()).isEqualTo("closed");
   }
@@ -265,15 +260,14 @@ class CallbackThreadsTest {
   void closing_interrupts_a_task_that_never_ends() {
     CompletableFuture<String> ended = new CompletableFuture<>();
     CountDownLatch begun = new CountDownLatch(1);
-    executor.execute(
-        () -> {
-          begun.countDown();
-          try {
-            new CountDownLatch(1).await();
-          } catch (InterruptedException e) {
-            ended.complete("interrupted");
-          }
-        });
+    executor.execute(() -> {
+      begun.countDown();
+      try {
+        new CountDownLatch(1).await();
+      } catch (InterruptedException e) {
+        ended.complete("interrupted");
+      }
+    });
     await(begun);
 
     environment.close();

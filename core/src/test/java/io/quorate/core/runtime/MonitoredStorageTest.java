@@ -51,14 +51,13 @@ class MonitoredStorageTest {
 
   @Test
   void the_sync_of_a_replaced_file_counts_but_the_time_of_its_writer_does_not() {
-    assertThatThrownBy(
-            () ->
-                storage.replace(
-                    "index",
-                    file -> {
-                      file.write(0, ByteBuffer.allocate(1_000_000));
-                      nowNanos += 60_000_000_000L;
-                    }))
+    assertThatThrownBy(() ->
+            storage.replace(
+                "index",
+                file -> {
+                  file.write(0, ByteBuffer.allocate(1_000_000));
+                  nowNanos += 60_000_000_000L;
+                }))
         .hasMessage("detached");
 
     assertThat(overdueMillis).containsExactly(11_000L);

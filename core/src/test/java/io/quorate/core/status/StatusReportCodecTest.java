@@ -121,9 +121,8 @@ class StatusReportCodecTest {
       for (String kind : DETAILS.keySet()) {
         Map<String, Object> fields = StatusReportCodec.encode(statusOf(kind));
         fields.values().removeIf(value -> random.nextInt(8) == 0);
-        fields.replaceAll(
-            (name, value) ->
-                random.nextInt(8) == 0 ? junk.get(random.nextInt(junk.size())) : value);
+        fields.replaceAll((name, value) ->
+            random.nextInt(8) == 0 ? junk.get(random.nextInt(junk.size())) : value);
         NodeStatus node = read(kind, fields);
         ClusterSurvey survey = new ClusterSurvey(List.of(node), "a");
 

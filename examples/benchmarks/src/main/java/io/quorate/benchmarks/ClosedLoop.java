@@ -64,15 +64,14 @@ final class ClosedLoop {
       long issued = System.nanoTime();
       operation
           .get()
-          .whenComplete(
-              (result, failure) -> {
-                if (failure == null) {
-                  nanos[done.getAndIncrement() % MOST_TIMES] = System.nanoTime() - issued;
-                } else if (failed.getAndIncrement() == 0) {
-                  failure.printStackTrace();
-                }
-                free.add(true);
-              });
+          .whenComplete((result, failure) -> {
+            if (failure == null) {
+              nanos[done.getAndIncrement() % MOST_TIMES] = System.nanoTime() - issued;
+            } else if (failed.getAndIncrement() == 0) {
+              failure.printStackTrace();
+            }
+            free.add(true);
+          });
     }
     for (int slot = 0; slot < depth; slot++) {
       free.take();

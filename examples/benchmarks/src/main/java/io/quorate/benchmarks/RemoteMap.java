@@ -132,12 +132,11 @@ record RemoteMap(
   private static RemoteMap hazelcast() throws Exception {
     HazelcastInstance client = hazelcastClient();
     IMap<String, byte[]> map = client.getMap("map");
-    return patiently(
-        () -> {
-          if (client.getCluster().getMembers().size() < IDS.size()) {
-            throw new IllegalStateException("a member of Hazelcast has not joined");
-          }
-          return new RemoteMap(map::getAsync, map::setAsync);
-        });
+    return patiently(() -> {
+      if (client.getCluster().getMembers().size() < IDS.size()) {
+        throw new IllegalStateException("a member of Hazelcast has not joined");
+      }
+      return new RemoteMap(map::getAsync, map::setAsync);
+    });
   }
 }

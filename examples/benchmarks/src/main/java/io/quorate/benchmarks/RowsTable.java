@@ -78,17 +78,16 @@ public final class RowsTable {
 
   private static void print(Map<Row, List<Double>> rates) {
     System.out.println("| | rows/s | lowest | highest |\n| --- | --- | --- | --- |");
-    rates.forEach(
-        (row, rounds) -> {
-          List<Double> sorted = rounds.stream().sorted().toList();
-          System.out.printf(
-              Locale.ROOT,
-              "| %s | %,.0f | %,.0f | %,.0f |%n",
-              row.title,
-              sorted.get(sorted.size() / 2),
-              sorted.get(0),
-              sorted.get(sorted.size() - 1));
-        });
+    rates.forEach((row, rounds) -> {
+      List<Double> sorted = rounds.stream().sorted().toList();
+      System.out.printf(
+          Locale.ROOT,
+          "| %s | %,.0f | %,.0f | %,.0f |%n",
+          row.title,
+          sorted.get(sorted.size() / 2),
+          sorted.get(0),
+          sorted.get(sorted.size() - 1));
+    });
     printRatio("one copy", rates.get(Row.ONE_COPY), rates.get(Row.NO_BACKUP));
     printRatio("two copies", rates.get(Row.TWO_COPIES), rates.get(Row.ONE_BACKUP));
   }

@@ -117,12 +117,11 @@ final class SimulatedStoreRate {
   private void repeat(Operation operation) {
     operation
         .call(random.nextInt(KEYS))
-        .whenComplete(
-            (result, failure) -> {
-              succeeded += failure == null ? 1 : 0;
-              if (!hasEnded) {
-                repeat(operation);
-              }
-            });
+        .whenComplete((result, failure) -> {
+          succeeded += failure == null ? 1 : 0;
+          if (!hasEnded) {
+            repeat(operation);
+          }
+        });
   }
 }

@@ -129,12 +129,11 @@ public final class EmbeddingsProgram implements Callable<Integer> {
     List<String> lines = new ArrayList<>(List.of("user,item"));
     visits
         .byUser()
-        .forEach(
-            (user, areas) -> {
-              for (int area : areas) {
-                lines.add(user + "," + area);
-              }
-            });
+        .forEach((user, areas) -> {
+          for (int area : areas) {
+            lines.add(user + "," + area);
+          }
+        });
     return Files.write(directory.resolve("visits.csv"), lines);
   }
 

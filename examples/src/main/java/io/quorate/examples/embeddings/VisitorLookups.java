@@ -99,12 +99,11 @@ final class VisitorLookups implements AutoCloseable {
   /** Measures how often the held-out area is among the ten best. */
   String judge(TrainingReport report) throws Exception {
     CompletableFuture<Void> last = new CompletableFuture<>();
-    reader.listen(
-        step -> {
-          if (step == report.steps()) {
-            last.complete(null);
-          }
-        });
+    reader.listen(step -> {
+      if (step == report.steps()) {
+        last.complete(null);
+      }
+    });
     last.get(1, TimeUnit.MINUTES);
     int hits = 0;
     double reciprocals = 0;
@@ -144,11 +143,10 @@ final class VisitorLookups implements AutoCloseable {
     ItemModel cosine = ItemModel.train(histories, visits.items());
     long hits =
         judged.stream()
-            .filter(
-                visitor ->
-                    cosine
-                        .recommend(IntStream.of(visitor.known()).boxed().toList())
-                        .contains(visitor.heldOut()))
+            .filter(visitor ->
+                cosine
+                    .recommend(IntStream.of(visitor.known()).boxed().toList())
+                    .contains(visitor.heldOut()))
             .count();
     return (double) hits / judged.size();
   }

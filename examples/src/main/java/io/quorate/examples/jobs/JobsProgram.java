@@ -116,14 +116,13 @@ public final class JobsProgram implements Callable<Integer> {
   private void readGivenUp(Environment environment, MessageBus bus) {
     SubscribeOptions all = SubscribeOptions.defaults().withStart(StartPosition.EARLIEST);
     bus.subscribe(Worker.GIVEN_UP, all, letter -> givenUp.add(letter.message().text()))
-        .whenComplete(
-            (subscription, failure) -> {
-              if (failure != null) {
-                environment
-                    .eventLoop("audit")
-                    .schedule(DOWN.toNanos(), () -> readGivenUp(environment, bus));
-              }
-            });
+        .whenComplete((subscription, failure) -> {
+          if (failure != null) {
+            environment
+                .eventLoop("audit")
+                .schedule(DOWN.toNanos(), () -> readGivenUp(environment, bus));
+          }
+        });
   }
 
   /** Simulates a real worker: the work takes time, and the worker may die before its end. */

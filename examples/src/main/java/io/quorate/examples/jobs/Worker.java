@@ -54,12 +54,11 @@ final class Worker implements Subscriber {
         SubscribeOptions.group("workers").acknowledgedByHand().withCredits(1);
     bus.create(JOBS, queue)
         .thenCompose(created -> bus.subscribe(JOBS, oneAtATime, this))
-        .whenComplete(
-            (subscription, failure) -> {
-              if (failure != null) {
-                environment.eventLoop(JOBS).schedule(PAUSE.toNanos(), this::join);
-              }
-            });
+        .whenComplete((subscription, failure) -> {
+          if (failure != null) {
+            environment.eventLoop(JOBS).schedule(PAUSE.toNanos(), this::join);
+          }
+        });
   }
 
   @Override

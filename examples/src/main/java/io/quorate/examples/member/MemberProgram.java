@@ -72,11 +72,10 @@ public final class MemberProgram implements Callable<Integer> {
     server.start();
     Runtime.getRuntime()
         .addShutdownHook(
-            new Thread(
-                () -> {
-                  server.stop(1);
-                  cluster.close();
-                }));
+            new Thread(() -> {
+              server.stop(1);
+              cluster.close();
+            }));
     cluster.ended().join();
     return 0;
   }
@@ -85,22 +84,17 @@ public final class MemberProgram implements Callable<Integer> {
     ClusterOptions options =
         ClusterOptions.of(node, initialMembers)
             .withEnvironment(own -> own.withMetrics(new MetricsRegistry()))
-            .withEnvironment(
-                own ->
-                    listen
-                        .map(Address::parse)
-                        .map(
-                            address ->
-                                own.withTransport(
-                                    own.transport()
-                                        .withListen(address)
-                                        .withAdvertise(address.host())))
-                        .orElse(own))
+            .withEnvironment(own ->
+                listen
+                    .map(Address::parse)
+                    .map(address ->
+                        own.withTransport(
+                            own.transport().withListen(address).withAdvertise(address.host())))
+                    .orElse(own))
             .withEnvironment(own -> directory.map(own::withDataDirectory).orElse(own));
-    return tls.map(
-            files ->
-                TlsOptions.of(
-                    files.resolve("tls.crt"), files.resolve("tls.key"), files.resolve("ca.crt")))
+    return tls.map(files ->
+            TlsOptions.of(
+                files.resolve("tls.crt"), files.resolve("tls.key"), files.resolve("ca.crt")))
         .map(options::withTls)
         .orElse(options);
   }

@@ -64,9 +64,8 @@ final class MemberRoutes implements HttpHandler {
       case "GET" ->
           store
               .get(key)
-              .thenApply(
-                  found ->
-                      found.map(its -> text(200, its.value())).orElse(text(404, "no such key")));
+              .thenApply(found ->
+                  found.map(its -> text(200, its.value())).orElse(text(404, "no such key")));
       case "PUT" -> store.put(key, new String(body, UTF_8)).thenApply(version -> text(204, ""));
       case "DELETE" -> store.delete(key).thenApply(version -> text(204, ""));
       default ->
@@ -77,11 +76,10 @@ final class MemberRoutes implements HttpHandler {
   private CompletableFuture<Page> whenCanStop(int attempts) {
     return CompletableFuture.completedFuture("/can-stop")
         .thenComposeAsync(admin::page, PAUSE)
-        .thenCompose(
-            page ->
-                page.status() == 200 || attempts == 1
-                    ? CompletableFuture.completedFuture(page)
-                    : whenCanStop(attempts - 1));
+        .thenCompose(page ->
+            page.status() == 200 || attempts == 1
+                ? CompletableFuture.completedFuture(page)
+                : whenCanStop(attempts - 1));
   }
 
   private static Page failed(Throwable cause) {

@@ -88,9 +88,8 @@ final class BackupExchange extends ChannelInboundHandlerAdapter {
       }
       body = new ArrivingBody(context.channel());
       inThread(() -> store.restore(body))
-          .whenComplete(
-              (keys, failure) ->
-                  context.executor().execute(() -> endUpload(context, result(keys, failure))));
+          .whenComplete((keys, failure) ->
+              context.executor().execute(() -> endUpload(context, result(keys, failure))));
     } else {
       answer(context, HttpReply.text(405, "method must be GET, PUT").with("Allow", "GET, PUT"));
     }
@@ -110,28 +109,25 @@ final class BackupExchange extends ChannelInboundHandlerAdapter {
   private void send(ChannelHandlerContext context, StoreBackupAccess store, boolean chunked) {
     StreamedAnswer answer = new StreamedAnswer(context, chunked);
     BufferedOutputStream out = new BufferedOutputStream(answer, CHUNK_BYTES);
-    inThread(
-            () ->
-                store
-                    .backup(out)
-                    .thenAccept(
-                        keys -> {
-                          try {
-                            out.flush();
-                          } catch (IOException e) {
-                            throw new UncheckedIOException(e);
-                          }
-                        }))
-        .whenComplete(
-            (done, failure) -> {
-              if (failure == null) {
-                context.writeAndFlush(LastHttpContent.EMPTY_LAST_CONTENT);
-              } else if (answer.begun) {
-                context.close();
-              } else {
-                answer(context, HttpReply.text(503, failure.getMessage()));
-              }
-            });
+    inThread(() ->
+            store
+                .backup(out)
+                .thenAccept(keys -> {
+                  try {
+                    out.flush();
+                  } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                  }
+                }))
+        .whenComplete((done, failure) -> {
+          if (failure == null) {
+            context.writeAndFlush(LastHttpContent.EMPTY_LAST_CONTENT);
+          } else if (answer.begun) {
+            context.close();
+          } else {
+            answer(context, HttpReply.text(503, failure.getMessage()));
+          }
+        });
   }
 
   /** Streams block, so neither the connection's loop nor the store's can be used. */

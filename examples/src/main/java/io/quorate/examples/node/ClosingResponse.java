@@ -22,10 +22,9 @@ final class ClosingResponse {
         .pipeline()
         .context(HttpServerKeepAliveHandler.class)
         .writeAndFlush(reply.response(true))
-        .addListener(
-            written -> {
-              ((SocketChannel) context.channel()).shutdownOutput();
-              context.executor().schedule(() -> context.close(), LINGER_SECONDS, TimeUnit.SECONDS);
-            });
+        .addListener(written -> {
+          ((SocketChannel) context.channel()).shutdownOutput();
+          context.executor().schedule(() -> context.close(), LINGER_SECONDS, TimeUnit.SECONDS);
+        });
   }
 }

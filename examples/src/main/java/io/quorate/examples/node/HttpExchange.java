@@ -172,14 +172,13 @@ final class HttpExchange extends SimpleChannelInboundHandler<HttpObject> {
     HttpRequest request = ahead.removeFirst();
     server
         .answer(request)
-        .whenComplete(
-            (reply, failure) -> {
-              if (failure != null) {
-                log.error("request failed without an answer path={}", request.path(), failure);
-              }
-              HttpReply said = failure == null ? reply : HttpReply.text(500, "internal error");
-              context.executor().execute(() -> answer(context, request, said));
-            });
+        .whenComplete((reply, failure) -> {
+          if (failure != null) {
+            log.error("request failed without an answer path={}", request.path(), failure);
+          }
+          HttpReply said = failure == null ? reply : HttpReply.text(500, "internal error");
+          context.executor().execute(() -> answer(context, request, said));
+        });
   }
 
   private void answer(ChannelHandlerContext context, HttpRequest request, HttpReply reply) {
@@ -189,18 +188,17 @@ final class HttpExchange extends SimpleChannelInboundHandler<HttpObject> {
     HttpReply whole = asked ? reply.with("Connection", "keep-alive") : reply;
     context
         .writeAndFlush(whole.response(last))
-        .addListener(
-            written -> {
-              server.answered();
-              answering = false;
-              if (head == null && ahead.isEmpty()) {
-                giveBackAll();
-                beganNanos = System.nanoTime();
-                server.idle(context.channel());
-              }
-              context.channel().config().setAutoRead(true);
-              answerNext(context);
-            });
+        .addListener(written -> {
+          server.answered();
+          answering = false;
+          if (head == null && ahead.isEmpty()) {
+            giveBackAll();
+            beganNanos = System.nanoTime();
+            server.idle(context.channel());
+          }
+          context.channel().config().setAutoRead(true);
+          answerNext(context);
+        });
   }
 
   private void refuse(ChannelHandlerContext context, Throwable cause) {

@@ -22,11 +22,10 @@ final class PartitionedTable {
     Map<Integer, List<String>> partitions = new TreeMap<>();
     table
         .training()
-        .forEach(
-            row ->
-                partitions
-                    .computeIfAbsent(row.label(), first -> new ArrayList<>())
-                    .add(lineOf(row.label(), table.unscaled(row.text()))));
+        .forEach(row ->
+            partitions
+                .computeIfAbsent(row.label(), first -> new ArrayList<>())
+                .add(lineOf(row.label(), table.unscaled(row.text()))));
     for (Map.Entry<Integer, List<String>> partition : partitions.entrySet()) {
       Path directory = Files.createDirectories(folder.resolve("label=" + partition.getKey()));
       Files.write(directory.resolve("rows.csv"), partition.getValue());

@@ -127,10 +127,9 @@ public final class PipelineProgram implements Callable<Integer> {
 
     releaseShuffled(
         IntStream.range(0, clusters.size())
-            .mapToObj(
-                i ->
-                    new ShuffledLabelsRelease(
-                        clusters.get(i), pipelines.get(i).models, table, shuffled))
+            .mapToObj(i ->
+                new ShuffledLabelsRelease(
+                    clusters.get(i), pipelines.get(i).models, table, shuffled))
             .toList());
   }
 

@@ -15,12 +15,11 @@ final class RowScaler implements Preprocessing<List<Row>, List<Row>> {
   @Override
   public Map<String, String> fit(Iterable<List<Row>> epoch) {
     Scaling scaling =
-        Scaling.of(
-            () ->
-                StreamSupport.stream(epoch.spliterator(), false)
-                    .flatMap(List::stream)
-                    .map(Row::features)
-                    .iterator());
+        Scaling.of(() ->
+            StreamSupport.stream(epoch.spliterator(), false)
+                .flatMap(List::stream)
+                .map(Row::features)
+                .iterator());
     return Map.of("means", format(scaling.means()), "factors", format(scaling.factors()));
   }
 

@@ -93,12 +93,11 @@ final class ShuffledLabelsRelease {
   private static CompletableFuture<String> describe(CompletableFuture<Void> release) {
     return release
         .thenApply(done -> "version " + VERSION + " was released")
-        .exceptionally(
-            failure -> {
-              if (failure.getCause() instanceof RolledBackException reason) {
-                return reason.getMessage();
-              }
-              throw new CompletionException(failure.getCause());
-            });
+        .exceptionally(failure -> {
+          if (failure.getCause() instanceof RolledBackException reason) {
+            return reason.getMessage();
+          }
+          throw new CompletionException(failure.getCause());
+        });
   }
 }

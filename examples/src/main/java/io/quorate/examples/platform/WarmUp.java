@@ -36,11 +36,10 @@ final class WarmUp {
       String region = Platform.REGIONS.get(i % Platform.REGIONS.size());
       front
           .predict(region, Users.who(question.label(), i), question.text())
-          .whenComplete(
-              (answer, failure) -> {
-                answers.add(failure == null ? 1 : 0);
-                places.release();
-              });
+          .whenComplete((answer, failure) -> {
+            answers.add(failure == null ? 1 : 0);
+            places.release();
+          });
     }
     places.acquireUninterruptibly(SATURATING);
     return answers.sum() * 1e9 / (System.nanoTime() - beganNanos);

@@ -30,11 +30,10 @@ record CsvTableLayout(CsvFile csv, List<String> header, List<CsvFile.Line> rows,
     List<CsvFile.Line> rows = headed || numbersColumns(first) ? others : lines;
     List<String> header =
         IntStream.range(0, first.cells().size())
-            .mapToObj(
-                i ->
-                    headed && !first.cells().get(i).isEmpty()
-                        ? first.cells().get(i)
-                        : String.valueOf(i + 1))
+            .mapToObj(i ->
+                headed && !first.cells().get(i).isEmpty()
+                    ? first.cells().get(i)
+                    : String.valueOf(i + 1))
             .toList();
     int labelAt = label.isPresent() ? header.indexOf(label.get()) : labelAt(header, headed, rows);
     if (labelAt < 0) {
@@ -64,10 +63,8 @@ record CsvTableLayout(CsvFile csv, List<String> header, List<CsvFile.Line> rows,
     }
     return !numbers
         && IntStream.range(0, first.cells().size())
-            .noneMatch(
-                i ->
-                    others.stream()
-                        .anyMatch(line -> line.cells().get(i).equals(first.cells().get(i))));
+            .noneMatch(i ->
+                others.stream().anyMatch(line -> line.cells().get(i).equals(first.cells().get(i))));
   }
 
   /**

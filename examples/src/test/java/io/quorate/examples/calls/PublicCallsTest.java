@@ -167,9 +167,8 @@ class PublicCallsTest {
 
   private static Stream<DynamicTest> each(Predicate<Method> chosen, Rule rule) {
     return COMPONENTS.stream()
-        .flatMap(
-            component ->
-                component.methods().filter(chosen).map(method -> test(rule, component, method)));
+        .flatMap(component ->
+            component.methods().filter(chosen).map(method -> test(rule, component, method)));
   }
 
   /** Maven reports dynamic tests by number, so the failure names the call. */

@@ -166,14 +166,13 @@ abstract class BusWorkload extends Workload implements Workload.Filling, Workloa
           SubscribeOptions.group("workers").withStart(StartPosition.EARLIEST).acknowledgedByHand();
       bus.create(JOBS, OPTIONS)
           .thenCompose(created -> bus.subscribe(JOBS, options, this))
-          .whenComplete(
-              (subscription, failure) -> {
-                if (failure == null) {
-                  subscribed.add(process.self());
-                } else {
-                  onClosed(failure.toString());
-                }
-              });
+          .whenComplete((subscription, failure) -> {
+            if (failure == null) {
+              subscribed.add(process.self());
+            } else {
+              onClosed(failure.toString());
+            }
+          });
     }
 
     @Override

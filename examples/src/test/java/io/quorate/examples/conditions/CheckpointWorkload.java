@@ -132,11 +132,10 @@ final class CheckpointWorkload extends Workload implements Workload.Bulk, Worklo
     Map<String, ShardSource> shards = Map.of(SHARD, ShardSource.of(payload(step, size)));
     return saver()
         .save(step, Map.of(), shards, progress)
-        .thenApply(
-            saved -> {
-              acknowledgedStep = step;
-              return saved;
-            });
+        .thenApply(saved -> {
+          acknowledgedStep = step;
+          return saved;
+        });
   }
 
   private void verifyContent(CheckpointStore store, CheckpointInfo checkpoint) {

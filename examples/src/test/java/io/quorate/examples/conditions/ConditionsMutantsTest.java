@@ -236,16 +236,15 @@ class ConditionsMutantsTest {
   Stream<DynamicTest> a_cell_fails_with_its_fault() {
     return FAULTS.stream()
         .filter(fault -> fault.cell.matches(System.getProperty("conditions.cells", ".*")))
-        .map(
-            fault ->
-                DynamicTest.dynamicTest(
-                    fault.cell + ": " + fault.bug.name(),
-                    () ->
-                        assertThat(failureOf(fault))
-                            .as(fault.toString())
-                            .get()
-                            .asString()
-                            .contains(fault.complaint())));
+        .map(fault ->
+            DynamicTest.dynamicTest(
+                fault.cell + ": " + fault.bug.name(),
+                () ->
+                    assertThat(failureOf(fault))
+                        .as(fault.toString())
+                        .get()
+                        .asString()
+                        .contains(fault.complaint())));
   }
 
   @Test

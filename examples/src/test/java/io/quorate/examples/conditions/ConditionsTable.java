@@ -74,12 +74,11 @@ public final class ConditionsTable {
   /** The table of single conditions, then the pairs, then the reasons of failures. */
   String text() {
     StringBuilder text = new StringBuilder(grid());
-    results.forEach(
-        (cell, findings) -> {
-          if (cell.conditions().size() > 1) {
-            text.append(cell.name() + " " + SEED + cell.seed() + ": " + findings.summary() + "\n");
-          }
-        });
+    results.forEach((cell, findings) -> {
+      if (cell.conditions().size() > 1) {
+        text.append(cell.name() + " " + SEED + cell.seed() + ": " + findings.summary() + "\n");
+      }
+    });
     text.append("\ns safety, l latency, p progress, w waste, b bounds, r rest, q silence\n");
     text.append("A capital marks a failed check, and a dash a check that was not made.\n\n");
     for (Map.Entry<Cell, Findings> result : results.entrySet()) {
@@ -94,18 +93,16 @@ public final class ConditionsTable {
   private String grid() {
     Set<Condition> columns = EnumSet.noneOf(Condition.class);
     Map<String, Map<Condition, String>> rows = new LinkedHashMap<>();
-    results.forEach(
-        (cell, findings) -> {
-          if (cell.conditions().size() == 1) {
-            columns.add(cell.conditions().get(0));
-            rows.computeIfAbsent(cell.component().name(), name -> new EnumMap<>(Condition.class))
-                .put(cell.conditions().get(0), findings.summary());
-          }
-        });
+    results.forEach((cell, findings) -> {
+      if (cell.conditions().size() == 1) {
+        columns.add(cell.conditions().get(0));
+        rows.computeIfAbsent(cell.component().name(), name -> new EnumMap<>(Condition.class))
+            .put(cell.conditions().get(0), findings.summary());
+      }
+    });
     StringBuilder text = new StringBuilder(line("", columns.stream().map(Condition::label)));
-    rows.forEach(
-        (name, row) ->
-            text.append(line(name, columns.stream().map(key -> row.getOrDefault(key, "")))));
+    rows.forEach((name, row) ->
+        text.append(line(name, columns.stream().map(key -> row.getOrDefault(key, "")))));
     return text.toString();
   }
 

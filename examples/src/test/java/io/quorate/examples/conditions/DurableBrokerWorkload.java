@@ -36,9 +36,8 @@ final class DurableBrokerWorkload extends BusWorkload {
     return WriteAheadLog.open(node, "topics", node.eventLoop("topics"), WalOptions.of("topics"))
         .thenCompose(log -> Broker.openDurable(node, NAME, log, 1, 64 << 20))
         .thenApply(broker -> BrokerHost.open(node, broker, NAME))
-        .whenComplete(
-            (host, failure) ->
-                cluster.requireSafe(failure == null, "the broker does not open: " + failure));
+        .whenComplete((host, failure) ->
+            cluster.requireSafe(failure == null, "the broker does not open: " + failure));
   }
 
   @Override

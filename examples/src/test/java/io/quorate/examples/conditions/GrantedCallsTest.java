@@ -259,24 +259,22 @@ class GrantedCallsTest {
   private static CompletableFuture<Void> transfer(ShardedStore<String, Long> accounts, int number) {
     String from = "account-" + number % ACCOUNTS;
     String to = "account-" + (number + 1) % ACCOUNTS;
-    return accounts.transact(
-        move ->
-            move.get(from)
-                .thenAcceptBoth(
-                    move.get(to),
-                    (less, more) -> {
-                      move.put(from, less.orElse(0L) - 1);
-                      move.put(to, more.orElse(0L) + 1);
-                    }));
+    return accounts.transact(move ->
+        move.get(from)
+            .thenAcceptBoth(
+                move.get(to),
+                (less, more) -> {
+                  move.put(from, less.orElse(0L) - 1);
+                  move.put(to, more.orElse(0L) + 1);
+                }));
   }
 
   private static CompletableFuture<Long> total(ShardedStore<String, Long> accounts) {
-    return accounts.transact(
-        reads ->
-            IntStream.range(0, ACCOUNTS)
-                .mapToObj(i -> reads.get("account-" + i).thenApply(found -> found.orElse(0L)))
-                .reduce((sum, next) -> sum.thenCombine(next, Long::sum))
-                .orElseThrow());
+    return accounts.transact(reads ->
+        IntStream.range(0, ACCOUNTS)
+            .mapToObj(i -> reads.get("account-" + i).thenApply(found -> found.orElse(0L)))
+            .reduce((sum, next) -> sum.thenCombine(next, Long::sum))
+            .orElseThrow());
   }
 
   private void writeShards() {

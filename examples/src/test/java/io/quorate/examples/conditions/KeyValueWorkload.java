@@ -109,10 +109,9 @@ abstract class KeyValueWorkload extends Workload implements Workload.Filling {
 
   private CompletableFuture<Void> read(NodeId node, String key) {
     return get(node, key)
-        .thenAccept(
-            value ->
-                cluster.requireSafe(
-                    ledger.allows(key, value),
-                    node + " returns " + (value.isEmpty() ? "no" : "a wrong") + " value: " + key));
+        .thenAccept(value ->
+            cluster.requireSafe(
+                ledger.allows(key, value),
+                node + " returns " + (value.isEmpty() ? "no" : "a wrong") + " value: " + key));
   }
 }

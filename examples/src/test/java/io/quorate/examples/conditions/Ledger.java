@@ -24,14 +24,13 @@ final class Ledger {
   /** Records the outcome of {@code write}, which stores a value or deletes the key. */
   CompletableFuture<?> record(String key, Optional<byte[]> value, CompletableFuture<?> write) {
     long checksum = checksum(value);
-    return write.whenComplete(
-        (result, failure) -> {
-          if (failure == null) {
-            acknowledged.put(key, checksum);
-          } else if (!OperationException.hadNoEffect(failure)) {
-            uncertain.computeIfAbsent(key, unused -> new TreeSet<>()).add(checksum);
-          }
-        });
+    return write.whenComplete((result, failure) -> {
+      if (failure == null) {
+        acknowledged.put(key, checksum);
+      } else if (!OperationException.hadNoEffect(failure)) {
+        uncertain.computeIfAbsent(key, unused -> new TreeSet<>()).add(checksum);
+      }
+    });
   }
 
   boolean allows(String key, Optional<byte[]> value) {

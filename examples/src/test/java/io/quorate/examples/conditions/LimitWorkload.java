@@ -81,9 +81,8 @@ final class LimitWorkload extends Workload implements Workload.Reversible {
       raised.put(node, members.apply(node).shared().limit("provider", RAISED_PERMITS, PERIOD));
     }
     work.run();
-    raised.forEach(
-        (node, limit) ->
-            cluster.sim().node(node).environment().callbackExecutor().execute(limit::close));
+    raised.forEach((node, limit) ->
+        cluster.sim().node(node).environment().callbackExecutor().execute(limit::close));
     // A lower limit is observed after a period, once the group has heard of it.
     cluster.run(PERIOD.multipliedBy(3));
     permitsInForce = PERMITS;

@@ -60,14 +60,13 @@ final class ShardedStoreWorkload extends KeyValueWorkload implements Workload.Re
         stores
             .apply(cluster.caller(number))
             .transact(tx -> CompletableFuture.allOf(increment(tx, payer), increment(tx, payee)));
-    return transfer.whenComplete(
-        (result, failure) -> {
-          if (failure == null) {
-            acknowledged++;
-          } else if (!OperationException.hadNoEffect(failure)) {
-            uncertain++;
-          }
-        });
+    return transfer.whenComplete((result, failure) -> {
+      if (failure == null) {
+        acknowledged++;
+      } else if (!OperationException.hadNoEffect(failure)) {
+        uncertain++;
+      }
+    });
   }
 
   @Override
@@ -126,14 +125,13 @@ final class ShardedStoreWorkload extends KeyValueWorkload implements Workload.Re
         .apply(cluster.caller(caller))
         .transact(
             tx -> CompletableFuture.allOf(increment(tx, "user-" + caller), increment(tx, "shop")))
-        .thenRun(
-            () -> {
-              int ahead = served[0]++ - before;
-              cluster.require(
-                  Check.LATENCY,
-                  ahead <= CONTENDERS * 2,
-                  "one of " + CONTENDERS + " callers has waited for " + ahead + " calls");
-            });
+        .thenRun(() -> {
+          int ahead = served[0]++ - before;
+          cluster.require(
+              Check.LATENCY,
+              ahead <= CONTENDERS * 2,
+              "one of " + CONTENDERS + " callers has waited for " + ahead + " calls");
+        });
   }
 
   private void readHugeKey() {

@@ -44,13 +44,12 @@ final class SimulatedWorld implements World {
     layout.zones().forEach((node, zone) -> sim.network().zone(zone, node));
     layout
         .roundTrips()
-        .forEach(
-            (pair, roundTrip) -> {
-              List<String> ends = List.copyOf(pair);
-              sim.network()
-                  .roundTrip(ends.get(0), ends.get(1), roundTrip)
-                  .bandwidth(ends.get(0), ends.get(1), layout.bitsPerSecond());
-            });
+        .forEach((pair, roundTrip) -> {
+          List<String> ends = List.copyOf(pair);
+          sim.network()
+              .roundTrip(ends.get(0), ends.get(1), roundTrip)
+              .bandwidth(ends.get(0), ends.get(1), layout.bitsPerSecond());
+        });
   }
 
   @Override

@@ -153,10 +153,8 @@ final class Site {
         PlacementRegister register = PlacementRegister.on(store.item("placement"));
         quorum =
             retry(() -> register.form(Placement.everywhere(1, List.of(A, B))))
-                .thenCompose(
-                    formed ->
-                        QuorumStore.open(
-                            environment, register, Codec.STRING, Codec.BYTES, options));
+                .thenCompose(formed ->
+                    QuorumStore.open(environment, register, Codec.STRING, Codec.BYTES, options));
       }
       case REPAIR ->
           eventual =
@@ -229,12 +227,11 @@ final class Site {
                   .thenCompose(QuorumStore::status)
                   .thenApply(status -> status.keys() >= count && (count == 0 || status.caughtUp()));
         };
-    return complete.thenAccept(
-        isComplete -> {
-          if (!isComplete) {
-            throw new IllegalStateException("fewer than " + count + " values");
-          }
-        });
+    return complete.thenAccept(isComplete -> {
+      if (!isComplete) {
+        throw new IllegalStateException("fewer than " + count + " values");
+      }
+    });
   }
 
   private CompletableFuture<?> send(int bytes) {

@@ -31,14 +31,12 @@ class TransfersTest {
   Stream<DynamicTest> each_transfer_uses_most_of_the_link() {
     return Arrays.stream(Subject.values())
         .filter(subject -> subject != Subject.LATENCIES)
-        .flatMap(
-            subject ->
-                IntStream.of(1, 150, 300)
-                    .mapToObj(
-                        millis ->
-                            DynamicTest.dynamicTest(
-                                subject.label() + " over " + millis + " ms",
-                                () -> check(subject, Layout.link(100, millis)))));
+        .flatMap(subject ->
+            IntStream.of(1, 150, 300)
+                .mapToObj(millis ->
+                    DynamicTest.dynamicTest(
+                        subject.label() + " over " + millis + " ms",
+                        () -> check(subject, Layout.link(100, millis)))));
   }
 
   @Test

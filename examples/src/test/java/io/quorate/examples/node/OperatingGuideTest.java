@@ -42,9 +42,8 @@ class OperatingGuideTest {
         directory,
         text ->
             PORT.matcher(text.replace(JAR, main))
-                .replaceAll(
-                    found ->
-                        ":" + ports.computeIfAbsent(found.group(1), port -> free[ports.size()])));
+                .replaceAll(found ->
+                    ":" + ports.computeIfAbsent(found.group(1), port -> free[ports.size()])));
   }
 
   @Test

@@ -120,15 +120,14 @@ class LargeClusterTest {
     calls
         .put()
         .apply(key, VALUE)
-        .whenComplete(
-            (version, failure) -> {
-              if (failure != null && nodes.contains(node)) {
-                failures.add(failure);
-              } else if (failure == null && !ended) {
-                succeeded++;
-                repeat(node, calls, key);
-              }
-            });
+        .whenComplete((version, failure) -> {
+          if (failure != null && nodes.contains(node)) {
+            failures.add(failure);
+          } else if (failure == null && !ended) {
+            succeeded++;
+            repeat(node, calls, key);
+          }
+        });
   }
 
   private List<SimNode<Cluster>> followers() {

@@ -63,12 +63,10 @@ class OverloadTest {
 
   static Stream<Arguments> writers() {
     return Stream.of(REGIONS, RACK)
-        .flatMap(
-            nodes ->
-                Stream.of(Kind.values())
-                    .flatMap(
-                        kind ->
-                            Stream.of(1, 3).map(writers -> Arguments.of(nodes, kind, writers))));
+        .flatMap(nodes ->
+            Stream.of(Kind.values())
+                .flatMap(
+                    kind -> Stream.of(1, 3).map(writers -> Arguments.of(nodes, kind, writers))));
   }
 
   @ParameterizedTest

@@ -76,10 +76,9 @@ class SocketOverloadTest {
     nodes.forEach(node -> rafts.add(Raft.open(node)));
     rafts.forEach(
         raft -> stores.add(ConsistentStore.open(raft, "one", IDS, Codec.STRING, Codec.BYTES)));
-    stores.forEach(
-        store ->
-            leases.add(
-                store.keep("lease-" + leases.size(), new byte[1], Duration.ofSeconds(10)).join()));
+    stores.forEach(store ->
+        leases.add(
+            store.keep("lease-" + leases.size(), new byte[1], Duration.ofSeconds(10)).join()));
     term = stores.get(0).node().status().term();
   }
 
@@ -105,14 +104,9 @@ class SocketOverloadTest {
   void surplus_writes_to_shards_are_refused() {
     var shards =
         IntStream.range(0, 3)
-            .mapToObj(
-                i ->
-                    ShardedStore.open(
-                        rafts.get(i),
-                        "many",
-                        stores.get(i).item("layout"),
-                        Codec.STRING,
-                        Codec.BYTES))
+            .mapToObj(i ->
+                ShardedStore.open(
+                    rafts.get(i), "many", stores.get(i).item("layout"), Codec.STRING, Codec.BYTES))
             .toList();
     shards
         .get(0)
@@ -128,10 +122,9 @@ class SocketOverloadTest {
     Placement others = Placement.everywhere(1, IDS.subList(1, 3));
     QuorumStore<String, byte[]> store =
         nodes.stream()
-            .map(
-                node ->
-                    QuorumStore.open(
-                        node, others, Codec.STRING, Codec.BYTES, QuorumOptions.in("quorum")))
+            .map(node ->
+                QuorumStore.open(
+                    node, others, Codec.STRING, Codec.BYTES, QuorumOptions.in("quorum")))
             .toList()
             .get(0)
             .join();

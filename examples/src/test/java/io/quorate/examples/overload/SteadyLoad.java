@@ -103,9 +103,8 @@ final class SteadyLoad implements AutoCloseable {
   CompletableFuture<Void> downloadModel() {
     Model<Integer, Integer> model = inputs -> inputs;
     List<ModelRegistry<Integer, Integer>> registries = new ArrayList<>();
-    clusters.forEach(
-        node ->
-            registries.add(ModelRegistry.open(node, files -> model, RegistryOptions.defaults())));
+    clusters.forEach(node ->
+        registries.add(ModelRegistry.open(node, files -> model, RegistryOptions.defaults())));
     registries.forEach(registry -> await(registry.ready()));
     byte[] file = new byte[(int) (10 * setting.bitsPerSecond() / 8)];
     await(registries.get(0).publish("ranker", "one", Map.of("model.bin", ShardSource.of(file))));

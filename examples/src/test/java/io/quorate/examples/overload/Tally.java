@@ -30,10 +30,9 @@ record Tally(List<CompletableFuture<?>> calls) {
   /** The calls that have neither succeeded nor been refused. */
   long unknown() {
     return calls.stream()
-        .filter(
-            call ->
-                call.handle((result, e) -> e != null && !OperationException.hadNoEffect(e))
-                    .getNow(true))
+        .filter(call ->
+            call.handle((result, e) -> e != null && !OperationException.hadNoEffect(e))
+                .getNow(true))
         .count();
   }
 

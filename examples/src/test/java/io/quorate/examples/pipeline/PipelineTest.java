@@ -211,12 +211,11 @@ class PipelineTest {
 
     private void runUntilJob(Predicate<Report> reached) {
       while (nodes.values().stream()
-          .flatMap(
-              node ->
-                  sim
-                      .await(Admin.of(node.environment()).report(), LIMIT)
-                      .reports("components")
-                      .stream())
+          .flatMap(node ->
+              sim
+                  .await(Admin.of(node.environment()).report(), LIMIT)
+                  .reports("components")
+                  .stream())
           .filter(
               part -> part.text("kind").equals("training") && part.text("state").equals("running"))
           .noneMatch(reached)) {
@@ -233,17 +232,16 @@ class PipelineTest {
       List<Row> rows = table.heldOut().subList(0, 20);
       List<Integer> answers =
           rows.stream()
-              .map(
-                  row ->
-                      sim.await(
-                          node.service()
-                              .models
-                              .predict(
-                                  ClassifierPipeline.MODEL,
-                                  "ada",
-                                  table.unscaled(row.text()),
-                                  Deadline.none()),
-                          LIMIT))
+              .map(row ->
+                  sim.await(
+                      node.service()
+                          .models
+                          .predict(
+                              ClassifierPipeline.MODEL,
+                              "ada",
+                              table.unscaled(row.text()),
+                              Deadline.none()),
+                      LIMIT))
               .toList();
       byte[] bytes =
           node.disk()

@@ -124,14 +124,13 @@ final class SimulatedPlatform implements AutoCloseable {
     application
         .models
         .answer(PlatformApplication.MODEL, in.text(), in.text(), deadline)
-        .whenComplete(
-            (answer, failure) -> {
-              if (failure == null) {
-                request.respond(Prediction.of(answer, Optional.empty()).encode());
-              } else {
-                request.refuse(failure.toString());
-              }
-            });
+        .whenComplete((answer, failure) -> {
+          if (failure == null) {
+            request.respond(Prediction.of(answer, Optional.empty()).encode());
+          } else {
+            request.refuse(failure.toString());
+          }
+        });
   }
 
   /** Releases a model whose parameters all have one value. */

@@ -61,12 +61,11 @@ class BenchmarkTablesTest {
 
     assertThat(tables())
         .hasSizeGreaterThan(20)
-        .allSatisfy(
-            table -> {
-              String main = table.group(2).replaceAll(".*[.]", "");
-              assertThat(main.matches("jmh|tables") || classes.contains(main + ".java"))
-                  .as(main)
-                  .isTrue();
-            });
+        .allSatisfy(table -> {
+          String main = table.group(2).replaceAll(".*[.]", "");
+          assertThat(main.matches("jmh|tables") || classes.contains(main + ".java"))
+              .as(main)
+              .isTrue();
+        });
   }
 }

@@ -171,11 +171,8 @@ class DefaultRightsTest {
         start(EnvironmentOptions.of(NodeId.of("web"), "quorate").withPeers(address(1)));
 
     assertThat(stores.get(1).get("mug").join()).isPresent();
-    assertThatThrownBy(
-            () ->
-                ConsistentStore.remote(web, "kv", members, Codec.STRING, Codec.LONG)
-                    .get("mug")
-                    .join())
+    assertThatThrownBy(() ->
+            ConsistentStore.remote(web, "kv", members, Codec.STRING, Codec.LONG).get("mug").join())
         .hasMessageContaining("web has no right to read");
   }
 

@@ -73,10 +73,9 @@ public final class OperatingPages {
   private static String checked(String block) {
     return PRINTS
         .matcher(block)
-        .replaceAll(
-            match ->
-                Matcher.quoteReplacement(
-                    "[ \"$(" + match.group(1) + ")\" = '" + match.group(2) + "' ]"));
+        .replaceAll(match ->
+            Matcher.quoteReplacement(
+                "[ \"$(" + match.group(1) + ")\" = '" + match.group(2) + "' ]"));
   }
 
   private static String end(Path output) {

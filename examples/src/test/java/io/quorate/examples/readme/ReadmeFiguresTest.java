@@ -51,12 +51,11 @@ class ReadmeFiguresTest {
     assertThat(rows())
         .filteredOn(ReadmeFiguresTest::isCpuTime)
         .isNotEmpty()
-        .allSatisfy(
-            row -> {
-              List<BigDecimal> times = quoted(row);
-              assertThat(numbers(row.get(RATIO)))
-                  .containsExactly(times.get(1).divide(times.get(0), 2, RoundingMode.HALF_UP));
-            });
+        .allSatisfy(row -> {
+          List<BigDecimal> times = quoted(row);
+          assertThat(numbers(row.get(RATIO)))
+              .containsExactly(times.get(1).divide(times.get(0), 2, RoundingMode.HALF_UP));
+        });
   }
 
   @Test
@@ -65,13 +64,11 @@ class ReadmeFiguresTest {
         .map(row -> row.get(RATIO))
         .filteredOn(result -> result.contains(" to "))
         .isNotEmpty()
-        .allSatisfy(
-            result -> {
-              List<BigDecimal> figures = numbers(result);
-              assertThat(result.startsWith("tie"))
-                  .isEqualTo(
-                      figures.get(1).doubleValue() <= 1 && figures.get(2).doubleValue() >= 1);
-            });
+        .allSatisfy(result -> {
+          List<BigDecimal> figures = numbers(result);
+          assertThat(result.startsWith("tie"))
+              .isEqualTo(figures.get(1).doubleValue() <= 1 && figures.get(2).doubleValue() >= 1);
+        });
   }
 
   /** The rows of the performance table, without its header. */

@@ -28,10 +28,9 @@ final class SampleTests {
     String type = new Snippet(sample).className();
     List<Source> users =
         sources.stream()
-            .filter(
-                source ->
-                    source.text.replaceAll("\\s", "").contains(wanted)
-                        || (source.text.contains(page) && source.mentions(type)))
+            .filter(source ->
+                source.text.replaceAll("\\s", "").contains(wanted)
+                    || (source.text.contains(page) && source.mentions(type)))
             .toList();
     for (int hop = 0; hop < MAX_HOPS; hop++) {
       List<Source> used = users;
@@ -50,9 +49,8 @@ final class SampleTests {
     try (Stream<Path> files = Files.walk(folder)) {
       return files
           .filter(path -> path.toString().matches(".*/src/test/.*\\.java"))
-          .map(
-              path ->
-                  new Source(path.getFileName().toString().replace(".java", ""), Readme.text(path)))
+          .map(path ->
+              new Source(path.getFileName().toString().replace(".java", ""), Readme.text(path)))
           .toList();
     }
   }

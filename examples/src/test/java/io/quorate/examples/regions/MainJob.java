@@ -160,13 +160,12 @@ final class MainJob {
   private static CompletableFuture<?> predict(ModelRegistry<Integer, Float> replica, int index) {
     return replica
         .answer(MODEL, "user-" + index, index, Deadline.after(PREDICTION_TIMEOUT))
-        .thenAccept(
-            answer -> {
-              int night = answer.version().equals("night-1") ? 1 : 2;
-              if (Math.abs(answer.value() - RegionNode.target(night, index)) > TOLERANCE) {
-                throw new IllegalStateException(answer + " is wrong for " + index);
-              }
-            });
+        .thenAccept(answer -> {
+          int night = answer.version().equals("night-1") ? 1 : 2;
+          if (Math.abs(answer.value() - RegionNode.target(night, index)) > TOLERANCE) {
+            throw new IllegalStateException(answer + " is wrong for " + index);
+          }
+        });
   }
 
   private void judgeWrites(List<Call> writes, double cutStart, double cutEnd) {

@@ -45,24 +45,22 @@ final class Origin {
     var registry = ModelRegistry.open(cluster, files -> model);
     registry.ready().join();
     System.out.println("ready");
-    RemoteProcess.serve(
-        words -> {
-          switch (words.get(0)) {
-            case "fill" -> fill(store::put, Integer.parseInt(words.get(1)));
-            case "get" -> {
-              return store.get(words.get(1)).join().map(found -> found.value().length).orElse(0);
-            }
-            case "publish" -> {
-              ShardSource file = ShardSource.of(randomBytes(Integer.parseInt(words.get(2))));
-              registry.publish(MODEL, words.get(1), Map.of("model.bin", file)).join();
-            }
-            // The release of a later version outlasts its download.
-            case "release" ->
-                registry.release(MODEL, words.get(1)).whenComplete(Origin::printFailure);
-            default -> throw new IllegalArgumentException("no command is called " + words);
-          }
-          return "done";
-        });
+    RemoteProcess.serve(words -> {
+      switch (words.get(0)) {
+        case "fill" -> fill(store::put, Integer.parseInt(words.get(1)));
+        case "get" -> {
+          return store.get(words.get(1)).join().map(found -> found.value().length).orElse(0);
+        }
+        case "publish" -> {
+          ShardSource file = ShardSource.of(randomBytes(Integer.parseInt(words.get(2))));
+          registry.publish(MODEL, words.get(1), Map.of("model.bin", file)).join();
+        }
+        // The release of a later version outlasts its download.
+        case "release" -> registry.release(MODEL, words.get(1)).whenComplete(Origin::printFailure);
+        default -> throw new IllegalArgumentException("no command is called " + words);
+      }
+      return "done";
+    });
   }
 
   private static void printFailure(Void released, Throwable failure) {

@@ -127,13 +127,12 @@ final class RegionNode {
   private long missing(Stream<String> numbers) {
     orders.get("none").join();
     return numbers
-        .filter(
-            number ->
-                orders
-                    .get(number, Read.LOCAL)
-                    .join()
-                    .filter(found -> found.value() == Long.parseLong(number))
-                    .isEmpty())
+        .filter(number ->
+            orders
+                .get(number, Read.LOCAL)
+                .join()
+                .filter(found -> found.value() == Long.parseLong(number))
+                .isEmpty())
         .count();
   }
 

@@ -39,11 +39,10 @@ final class ShardMove {
     long before = Rig.linkBytes();
     double[] start = {Double.NaN};
     Thread watcher =
-        new Thread(
-            () -> {
-              Rig.until(() -> Rig.linkBytes() - before > FLOWING_BYTES);
-              start[0] = Rig.seconds();
-            });
+        new Thread(() -> {
+          Rig.until(() -> Rig.linkBytes() - before > FLOWING_BYTES);
+          start[0] = Rig.seconds();
+        });
     watcher.start();
     operator.seconds("replace", "n3", "n4", "--execute");
     if (Rig.linkBytes() - before < BYTES) {

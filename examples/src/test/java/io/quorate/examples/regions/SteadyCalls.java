@@ -30,11 +30,10 @@ final class SteadyCalls {
       double began = Rig.seconds();
       running.incrementAndGet();
       call.apply(number)
-          .whenComplete(
-              (result, failure) -> {
-                ended.add(new Call(number, began, Rig.seconds(), failure == null));
-                running.decrementAndGet();
-              });
+          .whenComplete((result, failure) -> {
+            ended.add(new Call(number, began, Rig.seconds(), failure == null));
+            running.decrementAndGet();
+          });
       Rig.pause(Duration.ofNanos((long) (1e9 * (start + (next + 1) / perSecond - Rig.seconds()))));
     }
   }

@@ -71,12 +71,11 @@ final class LeaseSimulation {
         var server = sim.node(SERVER, Lender::new);
         var a = sim.node(NodeId.of("a"), Borrower::new);
         var b = sim.node(NodeId.of("b"), Borrower::new);
-        sim.check(
-            () -> {
-              if (a.service().holds() && b.service().holds()) {
-                throw new AssertionError("a and b hold the permit");
-              }
-            });
+        sim.check(() -> {
+          if (a.service().holds() && b.service().holds()) {
+            throw new AssertionError("a and b hold the permit");
+          }
+        });
         for (int fault = 0; fault < 20; fault++) {
           sim.runUntil(() -> a.service().holds() || b.service().holds(), Duration.ofMinutes(1));
           var holder = a.service().holds() ? a : b;

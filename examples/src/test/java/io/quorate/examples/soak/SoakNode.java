@@ -70,11 +70,10 @@ final class SoakNode {
 
   /** Arguments: the member's position, its directory, its first step, and all addresses. */
   public static void main(String... args) throws IOException {
-    Thread.setDefaultUncaughtExceptionHandler(
-        (thread, failure) -> {
-          failure.printStackTrace();
-          Runtime.getRuntime().halt(1);
-        });
+    Thread.setDefaultUncaughtExceptionHandler((thread, failure) -> {
+      failure.printStackTrace();
+      Runtime.getRuntime().halt(1);
+    });
     int position = Integer.parseInt(args[0]);
     List<Address> addresses = Arrays.stream(args).skip(3).map(Address::parse).toList();
     EnvironmentOptions options =
@@ -121,12 +120,11 @@ final class SoakNode {
     return churn(
         new Churn.Store(
             (key, value) ->
-                store.transact(
-                    tx -> {
-                      tx.put(key, value);
-                      tx.put("index/" + key, new byte[1]);
-                      return CompletableFuture.completedFuture(true);
-                    }),
+                store.transact(tx -> {
+                  tx.put(key, value);
+                  tx.put("index/" + key, new byte[1]);
+                  return CompletableFuture.completedFuture(true);
+                }),
             key -> store.get(key).thenApply(found -> found.map(Versioned::value)),
             key -> CompletableFuture.allOf(store.delete(key), store.delete("index/" + key))));
   }
@@ -158,10 +156,9 @@ final class SoakNode {
     Retention retention = Retention.defaults().withMaxBytes(4 << 20);
     SubscribeOptions workers = SubscribeOptions.group("workers").withStart(StartPosition.EARLIEST);
     retry(() -> bus.create("jobs", TopicOptions.of(TopicKind.DURABLE).withRetention(retention)));
-    retry(
-        () ->
-            bus.subscribe(
-                "jobs", workers, job -> print("delivered", job.message().key().orElseThrow())));
+    retry(() ->
+        bus.subscribe(
+            "jobs", workers, job -> print("delivered", job.message().key().orElseThrow())));
     return step -> {
       String key = node.self() + "/" + step;
       bus.publish("jobs", Message.wrap(Churn.value(step)).withKey(key)).join();

@@ -412,9 +412,8 @@ class CatalogTest {
   void a_long_move_shows_its_progress_and_takes_no_traffic_from_other_nodes() {
     assertThat(removeWhileProbing(600, 2_000_000))
         .hasSizeGreaterThan(20)
-        .anyMatch(
-            text ->
-                text.matches("component quorum/x: has not finished, step . of 3 .*keys so far.*"));
+        .anyMatch(text ->
+            text.matches("component quorum/x: has not finished, step . of 3 .*keys so far.*"));
   }
 
   /** Requires the other nodes to stay ready, and returns the published progress of each second. */
@@ -529,17 +528,16 @@ class CatalogTest {
     Map<String, MergingStore<String, String>> stores = new TreeMap<>();
     fleet
         .running()
-        .forEach(
-            node ->
-                stores.put(
-                    node,
-                    MergingStore.open(
-                        fleet.cluster(node),
-                        "x",
-                        Codec.STRING,
-                        Codec.STRING,
-                        "",
-                        (one, other) -> one.isEmpty() ? other : one)));
+        .forEach(node ->
+            stores.put(
+                node,
+                MergingStore.open(
+                    fleet.cluster(node),
+                    "x",
+                    Codec.STRING,
+                    Codec.STRING,
+                    "",
+                    (one, other) -> one.isEmpty() ? other : one)));
     fleet.ready();
     fleet.cutOff("d");
     fleet.run(20);

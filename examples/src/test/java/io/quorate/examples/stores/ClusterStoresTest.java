@@ -556,10 +556,9 @@ class ClusterStoresTest {
               .ready()
               .thenCompose(ready -> cluster.nodes().current())
               .thenCompose(nodes -> register.form(Placement.everywhere(1, nodes)))
-              .thenCompose(
-                  formed ->
-                      QuorumStore.open(
-                          cluster.environment(), register, Codec.STRING, Codec.BYTES, options));
+              .thenCompose(formed ->
+                  QuorumStore.open(
+                      cluster.environment(), register, Codec.STRING, Codec.BYTES, options));
         };
     try (var fleet = new Fleet<>(15, "a b c", open)) {
       fleet.running().forEach(name -> fleet.await(fleet.await(fleet.on(name)).ready()));

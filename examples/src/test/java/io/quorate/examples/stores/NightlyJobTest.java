@@ -186,25 +186,23 @@ class NightlyJobTest {
                 new Table(versions.size() - 1),
                 ExampleFormat.lines(Float::valueOf),
                 FileBatchOptions.of(batchSize, 2, 1))
-            .thenCompose(
-                rows -> {
-                  jobs.put(
-                      name,
-                      TrainingJob.open(
-                          cluster,
-                          OPTIONS,
-                          master,
-                          TrainingWorker.builder(
-                                  node, OPTIONS, this::gradient, rows.preprocessed(CENTRING))
-                              .parameters(1)));
-                  return jobs.get(name).model();
-                })
+            .thenCompose(rows -> {
+              jobs.put(
+                  name,
+                  TrainingJob.open(
+                      cluster,
+                      OPTIONS,
+                      master,
+                      TrainingWorker.builder(
+                              node, OPTIONS, this::gradient, rows.preprocessed(CENTRING))
+                          .parameters(1)));
+              return jobs.get(name).model();
+            })
             .thenApply(model -> model.weights(ParameterLayout.of("w", 1)))
-            .thenCompose(
-                weights ->
-                    models
-                        .publish("ranker", weights.lineage().get("run"), weights)
-                        .thenApply(done -> weights)));
+            .thenCompose(weights ->
+                models
+                    .publish("ranker", weights.lineage().get("run"), weights)
+                    .thenApply(done -> weights)));
   }
 
   private void restart(String name) {
@@ -350,12 +348,11 @@ class NightlyJobTest {
             .findFirst()
             .orElseThrow();
     // Without the early node, the master has no worker.
-    jobs.forEach(
-        (name, job) -> {
-          if (!name.equals(master) && !name.equals(early)) {
-            job.close();
-          }
-        });
+    jobs.forEach((name, job) -> {
+      if (!name.equals(master) && !name.equals(early)) {
+        job.close();
+      }
+    });
     night(1, 0);
     restart(early);
     assertThat(publishedBy(master)).contains("run=2026120100", "step=20}");

@@ -54,10 +54,8 @@ class OwnTransportClusterTest {
 
   @Test
   void unix_sockets_carry_a_cluster_and_refuse_a_foreign_node() throws Exception {
-    check(
-        options ->
-            Cluster.open(
-                options.withEnvironment(node -> node.withWire(new UnixSockets(directory)))));
+    check(options ->
+        Cluster.open(options.withEnvironment(node -> node.withWire(new UnixSockets(directory)))));
   }
 
   @Test

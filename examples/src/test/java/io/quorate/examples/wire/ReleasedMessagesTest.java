@@ -159,12 +159,11 @@ class ReleasedMessagesTest {
             return result;
           }
           String request = service + " " + hex.formatHex((byte[]) arguments[1]);
-          return answered.whenComplete(
-              (answer, failure) -> {
-                if (answer instanceof byte[] bytes) {
-                  exchanges.add(request + ">" + hex.formatHex(bytes));
-                }
-              });
+          return answered.whenComplete((answer, failure) -> {
+            if (answer instanceof byte[] bytes) {
+              exchanges.add(request + ">" + hex.formatHex(bytes));
+            }
+          });
         });
   }
 

@@ -73,12 +73,11 @@ final class CrashMarkerStore {
    * Reads the marks of earlier processes. Like all futures of this class, the result does not fail.
    */
   CompletableFuture<?> read() {
-    return onDisk(
-        () -> {
-          for (String name : storage.exists(FOLDER) ? storage.list(FOLDER) : List.<String>of()) {
-            storage.list(FOLDER + "/" + name).forEach(file -> read(name, file));
-          }
-        });
+    return onDisk(() -> {
+      for (String name : storage.exists(FOLDER) ? storage.list(FOLDER) : List.<String>of()) {
+        storage.list(FOLDER + "/" + name).forEach(file -> read(name, file));
+      }
+    });
   }
 
   private void read(String name, String file) {
@@ -143,17 +142,16 @@ final class CrashMarkerStore {
   CompletableFuture<?> set(String name, long release, boolean isRunning) {
     isTouched |= !isRunning;
     String path = new Mark(name, release, context.process(), 0).path();
-    return onDisk(
-        () -> {
-          synchronized (own) {
-            if (!isRunning) {
-              deleteOwn(path);
-            } else if (!isClosed && own.add(path)) {
-              storage.createDirectories(FOLDER + "/" + name);
-              storage.create(path).close();
-            }
-          }
-        });
+    return onDisk(() -> {
+      synchronized (own) {
+        if (!isRunning) {
+          deleteOwn(path);
+        } else if (!isClosed && own.add(path)) {
+          storage.createDirectories(FOLDER + "/" + name);
+          storage.create(path).close();
+        }
+      }
+    });
   }
 
   private void deleteOwn(String path) {
@@ -193,10 +191,9 @@ final class CrashMarkerStore {
     return context
         .scope()
         .blocking(executor, Executors.callable(work))
-        .exceptionally(
-            failure -> {
-              log.debug("crash mark not changed", failure);
-              return null;
-            });
+        .exceptionally(failure -> {
+          log.debug("crash mark not changed", failure);
+          return null;
+        });
   }
 }

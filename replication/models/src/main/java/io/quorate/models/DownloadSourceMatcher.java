@@ -38,9 +38,8 @@ final class DownloadSourceMatcher {
   List<ReplicaLeaseTable.Lease> match(ReplicaLeaseTable leases) {
     transfers
         .keySet()
-        .removeIf(
-            ticket ->
-                !ticket.lease.isRunning() || !ticket.lease.state.wants().contains(ticket.want));
+        .removeIf(ticket ->
+            !ticket.lease.isRunning() || !ticket.lease.state.wants().contains(ticket.want));
     List<ReplicaLeaseTable.Lease> running =
         leases.running().stream().filter(lease -> lease.isConnected).toList();
     List<Ticket> waiting =
@@ -69,13 +68,12 @@ final class DownloadSourceMatcher {
               Comparator.comparing(
                       (ReplicaLeaseTable.Lease holder) -> uploads.getOrDefault(holder, 0))
                   .thenComparing(holder -> leases.isMember(holder.node)))
-          .ifPresent(
-              holder -> {
-                transfers.put(ticket, holder);
-                uploads.merge(holder, 1, Integer::sum);
-                supplied.add(ticket.place());
-                matched.add(ticket.lease);
-              });
+          .ifPresent(holder -> {
+            transfers.put(ticket, holder);
+            uploads.merge(holder, 1, Integer::sum);
+            supplied.add(ticket.place());
+            matched.add(ticket.lease);
+          });
     }
     return matched;
   }

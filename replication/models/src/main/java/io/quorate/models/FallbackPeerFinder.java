@@ -104,16 +104,14 @@ final class FallbackPeerFinder {
         .wire()
         .ask(node, request, ReleaseDriverClient.TIMEOUT)
         .thenApply(RegistryMessage.Page.class::cast)
-        .thenCompose(
-            page -> {
-              cursors.put(node, page.next());
-              context.copy().adopt(page.listings(), false, false);
-              return page.isLast() ? CompletableFuture.completedFuture(true) : read(node);
-            })
-        .exceptionally(
-            failure -> {
-              log.debug("catalog not read, will ask others peer={}", node, failure);
-              return false;
-            });
+        .thenCompose(page -> {
+          cursors.put(node, page.next());
+          context.copy().adopt(page.listings(), false, false);
+          return page.isLast() ? CompletableFuture.completedFuture(true) : read(node);
+        })
+        .exceptionally(failure -> {
+          log.debug("catalog not read, will ask others peer={}", node, failure);
+          return false;
+        });
   }
 }

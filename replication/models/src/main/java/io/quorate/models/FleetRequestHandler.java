@@ -156,10 +156,9 @@ final class FleetRequestHandler {
 
   void close() {
     List.copyOf(held.values())
-        .forEach(
-            beat ->
-                beat.answer.completeExceptionally(
-                    new RefusedException("this member is no longer the driver")));
+        .forEach(beat ->
+            beat.answer.completeExceptionally(
+                new RefusedException("this member is no longer the driver")));
     held.clear();
   }
 }

@@ -86,14 +86,13 @@ final class LocalModelFileStore {
               }
               return found;
             })
-        .exceptionally(
-            damage -> {
-              log.warn(
-                  "copy of a model is fetched again files={} reason={}",
-                  files,
-                  FailureInspector.reason(damage));
-              return Optional.empty();
-            });
+        .exceptionally(damage -> {
+          log.warn(
+              "copy of a model is fetched again files={} reason={}",
+              files,
+              FailureInspector.reason(damage));
+          return Optional.empty();
+        });
   }
 
   /** Fails with a {@link RefusedException} unless the written files match the manifest. */
@@ -153,12 +152,11 @@ final class LocalModelFileStore {
       String files, ModelVersionManifest.Item item, long offset, byte[] chunk) {
     return scope.blocking(
         disk,
-        Executors.callable(
-            () -> {
-              try (StorageFile file = storage.open(folderOf(files) + "/" + item.name())) {
-                file.write(offset, ByteBuffer.wrap(chunk));
-              }
-            }));
+        Executors.callable(() -> {
+          try (StorageFile file = storage.open(folderOf(files) + "/" + item.name())) {
+            file.write(offset, ByteBuffer.wrap(chunk));
+          }
+        }));
   }
 
   ModelVersionManifest manifest(String files) {
@@ -202,15 +200,14 @@ final class LocalModelFileStore {
 
   /** Deletes the copies that earlier processes have left, and that are not {@code wanted}. */
   void sweep(Set<String> wanted) {
-    tidy(
-        () -> {
-          for (String name : storage.exists(OPEN) ? storage.list(OPEN) : List.<String>of()) {
-            storage.list(OPEN + "/" + name).stream()
-                .map(version -> name + "/" + version)
-                .filter(files -> !wanted.contains(files))
-                .forEach(this::deleteCopy);
-          }
-        });
+    tidy(() -> {
+      for (String name : storage.exists(OPEN) ? storage.list(OPEN) : List.<String>of()) {
+        storage.list(OPEN + "/" + name).stream()
+            .map(version -> name + "/" + version)
+            .filter(files -> !wanted.contains(files))
+            .forEach(this::deleteCopy);
+      }
+    });
   }
 
   private void deleteCopy(String files) {

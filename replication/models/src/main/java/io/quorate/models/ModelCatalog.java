@@ -105,16 +105,14 @@ final class ModelCatalog {
   /** Applies {@code change} to the newest entry, and completes with the result. */
   CompletableFuture<ModelEntry> update(String name, UnaryOperator<ModelEntry> change) {
     return read(name)
-        .thenCompose(
-            now -> {
-              ModelEntry next = change.apply(now.entry());
-              // A rollback must succeed on full disks too.
-              return next.equals(now.entry())
-                  ? CompletableFuture.completedFuture(next)
-                  : replacing(now, next)
-                      .thenCompose(
-                          all -> commit(all.evenIfFull(), next, () -> update(name, change)));
-            });
+        .thenCompose(now -> {
+          ModelEntry next = change.apply(now.entry());
+          // A rollback must succeed on full disks too.
+          return next.equals(now.entry())
+              ? CompletableFuture.completedFuture(next)
+              : replacing(now, next)
+                  .thenCompose(all -> commit(all.evenIfFull(), next, () -> update(name, change)));
+        });
   }
 
   /** Adds a version, or replaces its copies, and keeps the newest {@code keep}. */
@@ -146,17 +144,16 @@ final class ModelCatalog {
   private CompletableFuture<Stored> read(String name) {
     return store
         .get(MODELS + name)
-        .thenCompose(
-            found -> {
-              if (found.isEmpty()) {
-                return CompletableFuture.completedFuture(new Stored(ModelEntry.empty(name), 0));
-              }
-              long revision = found.get().version();
-              return store
-                  .get(ROLLOUTS + name, Read.atLeast(revision))
-                  .thenApply(rollout -> decode(found.get().value(), rollout.map(Versioned::value)))
-                  .thenApply(entry -> new Stored(entry, revision));
-            });
+        .thenCompose(found -> {
+          if (found.isEmpty()) {
+            return CompletableFuture.completedFuture(new Stored(ModelEntry.empty(name), 0));
+          }
+          long revision = found.get().version();
+          return store
+              .get(ROLLOUTS + name, Read.atLeast(revision))
+              .thenApply(rollout -> decode(found.get().value(), rollout.map(Versioned::value)))
+              .thenApply(entry -> new Stored(entry, revision));
+        });
   }
 
   private static CompletableFuture<ModelEntry> commit(

@@ -69,15 +69,11 @@ final class ModelCatalogCopy {
   boolean adopt(List<ModelListing> next, boolean completes, boolean fromCluster) {
     List<ModelListing> changed =
         next.stream()
-            .filter(
-                listing ->
-                    find(listing.name())
-                        .map(
-                            own ->
-                                fromCluster
-                                    ? !own.equals(listing)
-                                    : own.revision() < listing.revision())
-                        .orElse(true))
+            .filter(listing ->
+                find(listing.name())
+                    .map(own ->
+                        fromCluster ? !own.equals(listing) : own.revision() < listing.revision())
+                    .orElse(true))
             .toList();
     changes
         .values()

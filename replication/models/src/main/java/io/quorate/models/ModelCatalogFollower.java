@@ -112,15 +112,14 @@ final class ModelCatalogFollower {
   }
 
   private CompletableFuture<Void> refresh(boolean asksLeader) {
-    return scope.call(
-        () -> {
-          needsLeader |= asksLeader;
-          if (waiting == null) {
-            waiting = last.thenComposeAsync(before -> read(), scope);
-            last = waiting;
-          }
-          return waiting;
-        });
+    return scope.call(() -> {
+      needsLeader |= asksLeader;
+      if (waiting == null) {
+        waiting = last.thenComposeAsync(before -> read(), scope);
+        last = waiting;
+      }
+      return waiting;
+    });
   }
 
   /** A refresh fails only if the registry has closed. */
@@ -146,10 +145,9 @@ final class ModelCatalogFollower {
     // A restore may have removed a model's key.
     Map<String, ModelListing> next = new TreeMap<>();
     copy.listings()
-        .forEach(
-            own ->
-                next.put(
-                    own.name(), new ModelListing(own.entry().deleted(), own.revision(), Map.of())));
+        .forEach(own ->
+            next.put(
+                own.name(), new ModelListing(own.entry().deleted(), own.revision(), Map.of())));
     ModelCatalog.listings(
             scan,
             (name, reason) -> {
@@ -180,15 +178,11 @@ final class ModelCatalogFollower {
             version ->
                 catalog
                     .content(listing.name(), version, Read.atLeast(listing.revision()))
-                    .thenAccept(
-                        found ->
-                            found
-                                .filter(
-                                    content ->
-                                        content
-                                            .files()
-                                            .equals(listing.entry().versions().get(version)))
-                                .ifPresent(content -> digests.put(version, content.digest()))))
+                    .thenAccept(found ->
+                        found
+                            .filter(content ->
+                                content.files().equals(listing.entry().versions().get(version)))
+                            .ifPresent(content -> digests.put(version, content.digest()))))
         .thenApply(all -> new ModelListing(listing.entry(), listing.revision(), digests));
   }
 

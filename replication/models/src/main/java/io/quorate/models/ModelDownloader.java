@@ -105,15 +105,14 @@ final class ModelDownloader {
   private CompletableFuture<ModelVersionManifest> recoverOrAsk(Download download) {
     return local
         .recover(download.files, download.digest)
-        .thenCompose(
-            found -> {
-              if (found.isPresent()) {
-                return CompletableFuture.completedFuture(found.get());
-              }
-              downloads.put(download.files, download);
-              ask(download);
-              return download.done;
-            });
+        .thenCompose(found -> {
+          if (found.isPresent()) {
+            return CompletableFuture.completedFuture(found.get());
+          }
+          downloads.put(download.files, download);
+          ask(download);
+          return download.done;
+        });
   }
 
   private void ask(Download download) {
@@ -124,9 +123,8 @@ final class ModelDownloader {
   List<RegistryReplicaState.Want> wants() {
     return downloads.values().stream()
         .filter(each -> each.ticket != 0)
-        .map(
-            each ->
-                new RegistryReplicaState.Want(each.ticket, each.files, List.copyOf(each.failed)))
+        .map(each ->
+            new RegistryReplicaState.Want(each.ticket, each.files, List.copyOf(each.failed)))
         .toList();
   }
 
@@ -211,11 +209,8 @@ final class ModelDownloader {
         ? copied
         : copied
             .thenCompose(manifest -> local.keep(download.files, manifest))
-            .exceptionallyCompose(
-                failure ->
-                    download.isCancelled
-                        ? CompletableFuture.failedFuture(failure)
-                        : extract(download));
+            .exceptionallyCompose(failure ->
+                download.isCancelled ? CompletableFuture.failedFuture(failure) : extract(download));
   }
 
   private void retry(Download download, NodeId source, Throwable failure) {

@@ -55,15 +55,14 @@ final class ModelFileTransfer implements RangeCopy.Mover {
     long askedNanos = context.scope().nowNanos();
     return ask(new RegistryMessage.ReadManifest(files))
         .thenApply(bytes -> ModelVersionManifest.read(new ByteReader(bytes)))
-        .thenCompose(
-            manifest -> {
-              BulkTraffic.measured(
-                  context.environment(), source, context.scope().nowNanos() - askedNanos);
-              if (!manifest.digest().equals(digest)) {
-                throw new RefusedException(source + " has other content for " + files);
-              }
-              return local.create(files, manifest);
-            })
+        .thenCompose(manifest -> {
+          BulkTraffic.measured(
+              context.environment(), source, context.scope().nowNanos() - askedNanos);
+          if (!manifest.digest().equals(digest)) {
+            throw new RefusedException(source + " has other content for " + files);
+          }
+          return local.create(files, manifest);
+        })
         .thenCompose(
             manifest -> copy(manifest.items()).thenCompose(all -> local.verify(files, manifest)));
   }

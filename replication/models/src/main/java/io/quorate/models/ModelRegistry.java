@@ -258,10 +258,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   }
 
   private RegistryMember member() {
-    return member.orElseThrow(
-        () ->
-            new RefusedException(
-                "a remote replica cannot change models; make the call on a member"));
+    return member.orElseThrow(() ->
+        new RefusedException("a remote replica cannot change models; make the call on a member"));
   }
 
   /**
@@ -326,13 +324,12 @@ public final class ModelRegistry<I, O> implements Lifecycle {
       String version,
       Function<VersionCheckpointStore, VersionCheckpointStore.Staging> staging) {
     ModelNameValidator.check(name, version);
-    return reply(
-        () ->
-            member()
-                .seen(
-                    member()
-                        .files
-                        .publish(name, version, staging.apply(member().files), options.keep())));
+    return reply(() ->
+        member()
+            .seen(
+                member()
+                    .files
+                    .publish(name, version, staging.apply(member().files), options.keep())));
   }
 
   /** Releases a version with the {@linkplain ReleaseOptions#defaults default steps}. */
@@ -401,12 +398,11 @@ public final class ModelRegistry<I, O> implements Lifecycle {
           }
           return gates.new Attempt(member(), version, plan, gate, isOnce).begin(entry);
         };
-    return reply(
-        () ->
-            member()
-                .update(name, UnaryOperator.identity())
-                .thenComposeAsync(begin, scope)
-                .thenComposeAsync(begun -> whenReached(begun, version, false), scope));
+    return reply(() ->
+        member()
+            .update(name, UnaryOperator.identity())
+            .thenComposeAsync(begin, scope)
+            .thenComposeAsync(begun -> whenReached(begun, version, false), scope));
   }
 
   /**
@@ -454,19 +450,17 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   private CompletableFuture<Void> reach(
       String name, String version, UnaryOperator<ModelEntry> begin, boolean stays) {
     ModelNameValidator.check(name, version);
-    return reply(
-        () ->
-            member()
-                .update(name, begin)
-                .thenComposeAsync(begun -> whenReached(begun, version, stays), scope));
+    return reply(() ->
+        member()
+            .update(name, begin)
+            .thenComposeAsync(begun -> whenReached(begun, version, stays), scope));
   }
 
   private CompletableFuture<Void> whenReached(ModelEntry begun, String version, boolean stays) {
     String name = begun.name();
-    return replica.when(
-        () ->
-            ReleaseGoal.isReached(replica.entry(name), begun.releases(), version, stays)
-                && replica.hasTriedMain(name));
+    return replica.when(() ->
+        ReleaseGoal.isReached(replica.entry(name), begun.releases(), version, stays)
+            && replica.hasTriedMain(name));
   }
 
   CompletableFuture<ModelEntry> begin(
@@ -483,10 +477,9 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    */
   public CompletableFuture<Void> rollback(String name, String version) {
     ModelNameValidator.check(name, version);
-    return reply(
-        () ->
-            takeBack(name, version, "rolled back on " + environment.self())
-                .thenComposeAsync(stored -> replica.when(() -> replica.hasTriedMain(name)), scope));
+    return reply(() ->
+        takeBack(name, version, "rolled back on " + environment.self())
+            .thenComposeAsync(stored -> replica.when(() -> replica.hasTriedMain(name)), scope));
   }
 
   CompletableFuture<ModelEntry> takeBack(String name, String version, String reason) {
@@ -525,21 +518,19 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   public CompletableFuture<O> predict(String name, String user, I input, Deadline deadline) {
     CompletableFuture<Answer<O>> answer = answer(name, user, input, deadline);
     CompletableFuture<O> value = new CompletableFuture<>();
-    answer.whenComplete(
-        (result, failure) -> {
-          if (failure == null) {
-            value.complete(result.value());
-          } else {
-            value.completeExceptionally(failure);
-          }
-        });
+    answer.whenComplete((result, failure) -> {
+      if (failure == null) {
+        value.complete(result.value());
+      } else {
+        value.completeExceptionally(failure);
+      }
+    });
     // A time-out that the caller sets on the future counts against the version.
-    value.whenComplete(
-        (result, failure) -> {
-          if (failure != null) {
-            answer.completeExceptionally(failure);
-          }
-        });
+    value.whenComplete((result, failure) -> {
+      if (failure != null) {
+        answer.completeExceptionally(failure);
+      }
+    });
     return value;
   }
 
@@ -655,13 +646,12 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * @since 0.2.0
    */
   public CompletableFuture<Void> drain() {
-    return reply(
-        () -> {
-          CompletableFuture<Void> drained = new CompletableFuture<>();
-          replica.leave();
-          scope.later(DRAIN_NANOS, () -> drained.complete(null));
-          return drained;
-        });
+    return reply(() -> {
+      CompletableFuture<Void> drained = new CompletableFuture<>();
+      replica.leave();
+      scope.later(DRAIN_NANOS, () -> drained.complete(null));
+      return drained;
+    });
   }
 
   /**

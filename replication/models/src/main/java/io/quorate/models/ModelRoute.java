@@ -37,11 +37,10 @@ record ModelRoute(
     return candidate
         .filter(trial -> trial.takes(user))
         .map(trial -> trial.id.version())
-        .or(
-            () ->
-                probation
-                    .filter(trial -> hasStable(trial) && !trial.takes(user))
-                    .map(trial -> trial.id.stable()))
+        .or(() ->
+            probation
+                .filter(trial -> hasStable(trial) && !trial.takes(user))
+                .map(trial -> trial.id.stable()))
         .or(status::serving);
   }
 }

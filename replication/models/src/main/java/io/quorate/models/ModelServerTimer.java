@@ -39,16 +39,15 @@ final class ModelServerTimer implements io.quorate.resilience.Timer {
     Executor lane =
         free != null ? free : environment.blockingExecutor("models-" + count.getAndIncrement());
     try {
-      lane.execute(
-          () -> {
-            try {
-              task.run();
-            } finally {
-              // A simulated task takes its time after it has returned, so this must be a second
-              // task.
-              release(lane);
-            }
-          });
+      lane.execute(() -> {
+        try {
+          task.run();
+        } finally {
+          // A simulated task takes its time after it has returned, so this must be a second
+          // task.
+          release(lane);
+        }
+      });
     } catch (RejectedExecutionException closed) {
       task.run();
     }

@@ -123,11 +123,10 @@ final class ModelVersionSlot {
     attempt(
         () ->
             makeRoom(dispensable)
-                .thenCompose(
-                    room ->
-                        trial
-                            .map(this::loadOnTrial)
-                            .orElseGet(() -> replica.server.load(name, version))),
+                .thenCompose(room ->
+                    trial
+                        .map(this::loadOnTrial)
+                        .orElseGet(() -> replica.server.load(name, version))),
         done ->
             loaded =
                 Optional.of(

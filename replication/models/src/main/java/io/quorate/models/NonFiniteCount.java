@@ -135,9 +135,8 @@ record NonFiniteCount(Map<String, Count> outputs) {
     if (answer instanceof Tensors tensors) {
       tensors
           .byName()
-          .forEach(
-              (name, tensor) ->
-                  outputs.put("output " + name, new Count(tensor.shape()).addAll(tensor, 0)));
+          .forEach((name, tensor) ->
+              outputs.put("output " + name, new Count(tensor.shape()).addAll(tensor, 0)));
     } else {
       Count whole = new Count().addAll(answer, 0);
       outputs.put("answer", whole);
@@ -146,10 +145,8 @@ record NonFiniteCount(Map<String, Count> outputs) {
             .forEach((name, value) -> outputs.put("field " + name, new Count().addAll(value, 0)));
         Map<String, Count> fields = new TreeMap<>();
         addFieldsOfItems(answer, 0, fields);
-        fields.forEach(
-            (name, all) ->
-                outputs.put(
-                    "items' field " + name, all.finite > 0 ? new Count().addAll(0.0, 0) : all));
+        fields.forEach((name, all) ->
+            outputs.put("items' field " + name, all.finite > 0 ? new Count().addAll(0.0, 0) : all));
       }
     }
     return new NonFiniteCount(outputs);
@@ -163,9 +160,8 @@ record NonFiniteCount(Map<String, Count> outputs) {
     for (Object part : depth < MAX_DEPTH ? Count.partsOf(value) : List.of()) {
       if (part != null && !(value instanceof Record) && !(part instanceof Enum<?>)) {
         AnswerFieldReader.numbersOf(part)
-            .forEach(
-                (name, number) ->
-                    fields.computeIfAbsent(name, any -> new Count()).addAll(number, 0));
+            .forEach((name, number) ->
+                fields.computeIfAbsent(name, any -> new Count()).addAll(number, 0));
       }
       addFieldsOfItems(part, depth + 1, fields);
     }

@@ -30,14 +30,13 @@ record OutcomeReceipt(long trial, int cell, long wallSeconds) {
 
   static String text(List<OutcomeReceipt> receipts) {
     return receipts.stream()
-        .map(
-            each ->
-                String.join(
-                    "-",
-                    "1",
-                    Long.toString(each.trial, RADIX),
-                    Long.toString(each.cell, RADIX),
-                    Long.toString(each.wallSeconds, RADIX)))
+        .map(each ->
+            String.join(
+                "-",
+                "1",
+                Long.toString(each.trial, RADIX),
+                Long.toString(each.cell, RADIX),
+                Long.toString(each.wallSeconds, RADIX)))
         .collect(Collectors.joining("."));
   }
 

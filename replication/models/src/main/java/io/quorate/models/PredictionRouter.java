@@ -37,16 +37,15 @@ final class PredictionRouter<I, O> {
             .candidate()
             .map(trial -> call.during(trial, call.mainVersion(trial), false))
             .orElseGet(() -> call.main(false));
-    answer.whenComplete(
-        (value, failure) -> {
-          Verdict verdict = Verdict.of(answer);
-          if (verdict.isAgainstTarget()) {
-            route.traffic().failed(failure);
-          }
-          if (verdict.isAgainstTarget() || verdict == Verdict.ANSWERED) {
-            route.traffic().ended(call, context.scope().nowNanos());
-          }
-        });
+    answer.whenComplete((value, failure) -> {
+      Verdict verdict = Verdict.of(answer);
+      if (verdict.isAgainstTarget()) {
+        route.traffic().failed(failure);
+      }
+      if (verdict.isAgainstTarget() || verdict == Verdict.ANSWERED) {
+        route.traffic().ended(call, context.scope().nowNanos());
+      }
+    });
     return answer;
   }
 
@@ -130,27 +129,25 @@ final class PredictionRouter<I, O> {
     long beganNanos = context.scope().nowNanos();
     CompletableFuture<O> request = server.predict(name, version, call.input, call.deadline);
     CompletableFuture<ModelRegistry.Answer<O>> attempt = new CompletableFuture<>();
-    attempt.whenComplete(
-        (value, failure) -> {
-          request.cancel(false);
-          if (!isCopy) {
-            call.route
-                .loaded()
-                .get(version)
-                .meters
-                .record(Verdict.of(attempt), context.scope().nowNanos() - beganNanos);
-          }
-        });
+    attempt.whenComplete((value, failure) -> {
+      request.cancel(false);
+      if (!isCopy) {
+        call.route
+            .loaded()
+            .get(version)
+            .meters
+            .record(Verdict.of(attempt), context.scope().nowNanos() - beganNanos);
+      }
+    });
     request
         .thenApply(value -> checked(call, version, value))
-        .whenComplete(
-            (value, failure) -> {
-              if (failure == null) {
-                attempt.complete(value);
-              } else {
-                attempt.completeExceptionally(FailureInspector.cause(failure));
-              }
-            });
+        .whenComplete((value, failure) -> {
+          if (failure == null) {
+            attempt.complete(value);
+          } else {
+            attempt.completeExceptionally(FailureInspector.cause(failure));
+          }
+        });
     return attempt;
   }
 

@@ -161,12 +161,11 @@ enum RegistryMessageCodec implements Codec<RegistryMessage> {
     out.varint(state.models().size());
     state
         .models()
-        .forEach(
-            (name, model) -> {
-              out.text(name).bool(model.served()).text(model.serving());
-              out.varint(model.calls().ordinal()).text(model.problem());
-              RegistryListCodec.write(out, model.trials(), trial -> writeTrial(out, trial));
-            });
+        .forEach((name, model) -> {
+          out.text(name).bool(model.served()).text(model.serving());
+          out.varint(model.calls().ordinal()).text(model.problem());
+          RegistryListCodec.write(out, model.trials(), trial -> writeTrial(out, trial));
+        });
   }
 
   private static RegistryReplicaState readState(ByteReader in) {

@@ -147,12 +147,11 @@ final class RegistryOperations implements Operable {
     return Report.of(
         "events",
         entry.history().stream()
-            .map(
-                event ->
-                    Report.of("wallMillis", event.wallMillis())
-                        .with("event", event.kind())
-                        .with("version", event.version())
-                        .with("detail", event.detail()))
+            .map(event ->
+                Report.of("wallMillis", event.wallMillis())
+                    .with("event", event.kind())
+                    .with("version", event.version())
+                    .with("detail", event.detail()))
             .toList());
   }
 

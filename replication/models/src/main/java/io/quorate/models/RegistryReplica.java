@@ -278,11 +278,10 @@ final class RegistryReplica {
   CompletableFuture<?> close() {
     context
         .scope()
-        .finish(
-            () -> {
-              models.values().forEach(ServedModel::close);
-              context.environment().metrics().remove(MISSING);
-            });
+        .finish(() -> {
+          models.values().forEach(ServedModel::close);
+          context.environment().metrics().remove(MISSING);
+        });
     return leave();
   }
 

@@ -55,21 +55,18 @@ final class RegistryReport {
     List<HealthFinding> findings = new ArrayList<>();
     model
         .failing()
-        .ifPresent(
-            failing ->
-                findings.add(
-                    new HealthFinding(
-                        "Calls to " + name + " fail.", "On a member, " + failing + ".", remedy)));
+        .ifPresent(failing ->
+            findings.add(
+                new HealthFinding(
+                    "Calls to " + name + " fail.", "On a member, " + failing + ".", remedy)));
     List<String> problems = new ArrayList<>();
-    fleet.ifPresent(
-        own ->
-            own.clientsOf(name)
-                .forEach(
-                    (node, state) -> {
-                      if (!state.problem().isEmpty()) {
-                        problems.add("On " + node + ", " + state.problem() + ".");
-                      }
-                    }));
+    fleet.ifPresent(own ->
+        own.clientsOf(name)
+            .forEach((node, state) -> {
+              if (!state.problem().isEmpty()) {
+                problems.add("On " + node + ", " + state.problem() + ".");
+              }
+            }));
     if (!problems.isEmpty()) {
       findings.add(
           new HealthFinding(

@@ -77,22 +77,21 @@ final class ReleaseDriverClient {
       NodeId node, RegistryMessage request, boolean follows) {
     return messenger
         .ask(node, request, TIMEOUT)
-        .thenCompose(
-            answer -> {
-              if (!(answer instanceof RegistryMessage.Redirect redirect)) {
-                driver = Optional.of(node);
-                failures = 0;
-                return CompletableFuture.completedFuture(answer);
-              } else if (!follows) {
-                throw new RefusedException("the driver is changing");
-              }
-              redirect
-                  .address()
-                  .filter(any -> !isMember())
-                  .ifPresent(
-                      address -> environment.transport().suggestPeer(redirect.driver(), address));
-              return ask(redirect.driver(), request, false);
-            });
+        .thenCompose(answer -> {
+          if (!(answer instanceof RegistryMessage.Redirect redirect)) {
+            driver = Optional.of(node);
+            failures = 0;
+            return CompletableFuture.completedFuture(answer);
+          } else if (!follows) {
+            throw new RefusedException("the driver is changing");
+          }
+          redirect
+              .address()
+              .filter(any -> !isMember())
+              .ifPresent(
+                  address -> environment.transport().suggestPeer(redirect.driver(), address));
+          return ask(redirect.driver(), request, false);
+        });
   }
 
   private CompletableFuture<NodeId> anyMember() {

@@ -119,15 +119,14 @@ final class ReleaseGateRunner<I, O> {
         return CompletableFuture.completedFuture(Double.NaN);
       }
       return score(entry, entry.main().get())
-          .exceptionallyCompose(
-              failure -> {
-                if (plan.allowsSignatureChange()
-                    && FailureInspector.cause(failure) instanceof IllegalArgumentException) {
-                  log.warn("gate cannot score the main version name={}", entry.name(), failure);
-                  return CompletableFuture.completedFuture(Double.NaN);
-                }
-                return CompletableFuture.failedFuture(failure);
-              });
+          .exceptionallyCompose(failure -> {
+            if (plan.allowsSignatureChange()
+                && FailureInspector.cause(failure) instanceof IllegalArgumentException) {
+              log.warn("gate cannot score the main version name={}", entry.name(), failure);
+              return CompletableFuture.completedFuture(Double.NaN);
+            }
+            return CompletableFuture.failedFuture(failure);
+          });
     }
 
     /** A scorer that outlasts the timeout keeps its model and its files until it returns. */

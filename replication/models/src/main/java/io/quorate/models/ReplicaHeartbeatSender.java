@@ -70,13 +70,12 @@ final class ReplicaHeartbeatSender {
       isPlanned = true;
       context
           .scope()
-          .execute(
-              () -> {
-                isPlanned = false;
-                if (isHeard) {
-                  send();
-                }
-              });
+          .execute(() -> {
+            isPlanned = false;
+            if (isHeard) {
+              send();
+            }
+          });
     }
   }
 
@@ -120,11 +119,10 @@ final class ReplicaHeartbeatSender {
     client.learn(orders.members());
     orders
         .page()
-        .ifPresent(
-            page -> {
-              cursor = page.next();
-              context.copy().adopt(page.listings(), page.isLast(), true);
-            });
+        .ifPresent(page -> {
+          cursor = page.next();
+          context.copy().adopt(page.listings(), page.isLast(), true);
+        });
     orders.sources().forEach(onSource);
   }
 
@@ -142,16 +140,12 @@ final class ReplicaHeartbeatSender {
   CompletableFuture<?> leave() {
     return client
         .driver()
-        .map(
-            driver ->
-                context
-                    .wire()
-                    .ask(driver, new RegistryMessage.Leave(context.process()), LEAVE_TIMEOUT))
+        .map(driver ->
+            context.wire().ask(driver, new RegistryMessage.Leave(context.process()), LEAVE_TIMEOUT))
         .orElse(CompletableFuture.completedFuture(null))
-        .exceptionally(
-            unheard -> {
-              log.debug("orderly stop not announced", unheard);
-              return null;
-            });
+        .exceptionally(unheard -> {
+          log.debug("orderly stop not announced", unheard);
+          return null;
+        });
   }
 }

@@ -64,11 +64,10 @@ final class ReservedVersionLoader<I, O> implements ModelServer.Loader<I, O> {
       String others =
           reserved.values().stream()
               .map(each -> each.files)
-              .map(
-                  files ->
-                      "version "
-                          + files.version()
-                          + (files.name().equals(name) ? "" : " of " + files.name()))
+              .map(files ->
+                  "version "
+                      + files.version()
+                      + (files.name().equals(name) ? "" : " of " + files.name()))
               .collect(Collectors.joining(", "));
       throw new RefusedException(
           "it needs "
@@ -94,10 +93,8 @@ final class ReservedVersionLoader<I, O> implements ModelServer.Loader<I, O> {
   public Model<I, O> load(String name, String version) throws Exception {
     Reservation own =
         find(name, version)
-            .orElseThrow(
-                () ->
-                    new NoSuchFileException(
-                        name + "/" + version, null, "the version is not in use"));
+            .orElseThrow(() ->
+                new NoSuchFileException(name + "/" + version, null, "the version is not in use"));
     Model<I, O> model = Objects.requireNonNull(loader.load(own.files), "the loader returned null");
     try {
       own.signature = model.signature();

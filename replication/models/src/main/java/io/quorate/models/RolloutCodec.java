@@ -70,10 +70,9 @@ final class RolloutCodec {
           entry
               .release()
               .filter(release -> release.id() == id)
-              .map(
-                  release ->
-                      entry.withRelease(
-                          release.with(options, release.loading() ? wave : RolloutWave.ALL)))
+              .map(release ->
+                  entry.withRelease(
+                      release.with(options, release.loading() ? wave : RolloutWave.ALL)))
               .orElse(entry);
     }
     return whole.withProbation(

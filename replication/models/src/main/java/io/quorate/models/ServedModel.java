@@ -113,11 +113,10 @@ final class ServedModel {
     Map<TrialId, ReleaseOptions> running = isServed ? entry.trials() : Map.of();
     trials.keySet().retainAll(running.keySet());
     replays.keySet().retainAll(running.keySet());
-    running.forEach(
-        (id, options) ->
-            trials
-                .computeIfAbsent(id, first -> open(id, options))
-                .share(entry.isMain(id.version()) ? 100 : percent()));
+    running.forEach((id, options) ->
+        trials
+            .computeIfAbsent(id, first -> open(id, options))
+            .share(entry.isMain(id.version()) ? 100 : percent()));
     entry.inUse().forEach(version -> offer(version, true));
   }
 
@@ -150,9 +149,8 @@ final class ServedModel {
                 entry.previous(),
                 replacement())
             .flatMap(Optional::stream)
-            .filter(
-                version ->
-                    entry.main().isPresent() && isLoaded(version) && (hasStarted || hasTriedMain()))
+            .filter(version ->
+                entry.main().isPresent() && isLoaded(version) && (hasStarted || hasTriedMain()))
             .findFirst();
     if (!chosen.equals(serving)) {
       serving = chosen;
@@ -202,12 +200,11 @@ final class ServedModel {
         entry
             .release()
             .filter(release -> release.version().equals(version) && release.percent() == 0)
-            .map(
-                release ->
-                    replica.heartbeats.isHeard()
-                        && release
-                            .wave()
-                            .admits(context.environment().self(), context.process(), version))
+            .map(release ->
+                replica.heartbeats.isHeard()
+                    && release
+                        .wave()
+                        .admits(context.environment().self(), context.process(), version))
             .orElse(true);
     // The file of the last known models may name a version that has just ended this process.
     boolean isSafe = replica.trustsCatalog() || trialOf(version).isEmpty();
@@ -246,9 +243,8 @@ final class ServedModel {
     List<String> used =
         Stream.of(entry.main(), entry.candidate(), serving).flatMap(Optional::stream).toList();
     return slots.values().stream()
-        .filter(
-            slot ->
-                isLoaded(slot.version) && !used.contains(slot.version) && !isRetained(slot.version))
+        .filter(slot ->
+            isLoaded(slot.version) && !used.contains(slot.version) && !isRetained(slot.version))
         .sorted(Comparator.comparing(slot -> entry.fallback().equals(Optional.of(slot.version))));
   }
 
@@ -326,9 +322,8 @@ final class ServedModel {
 
   /** The failures that callers see. */
   Optional<String> failing() {
-    return serving.flatMap(
-        version ->
-            traffic.failing().map(text -> "version " + version + " of " + name + " " + text));
+    return serving.flatMap(version ->
+        traffic.failing().map(text -> "version " + version + " of " + name + " " + text));
   }
 
   private Optional<String> problem() {
@@ -339,14 +334,13 @@ final class ServedModel {
                 .filter(version -> isServed && !isLoaded(version) && isTried(version))
                 .stream())
         .findFirst()
-        .map(
-            version ->
-                "version "
-                    + version
-                    + " of "
-                    + name
-                    + " is not loaded: "
-                    + slots.get(version).problem())
+        .map(version ->
+            "version "
+                + version
+                + " of "
+                + name
+                + " is not loaded: "
+                + slots.get(version).problem())
         .or(this::failing);
   }
 
@@ -373,11 +367,10 @@ final class ServedModel {
         entry
             .candidate()
             .flatMap(this::trialOf)
-            .filter(
-                trial ->
-                    servesMain
-                        && isLoaded(trial.id.version())
-                        && (percent() > 0 || stageOf(trial) == Stage.LOADED)),
+            .filter(trial ->
+                servesMain
+                    && isLoaded(trial.id.version())
+                    && (percent() > 0 || stageOf(trial) == Stage.LOADED)),
         traffic);
   }
 

@@ -59,23 +59,22 @@ final class TrialCall<T> {
         CompletableFuture<ModelRegistry.Answer<T>> call =
             FutureCombinators.begun(() -> version.call(isCopy));
         result.whenComplete((value, failure) -> FutureCombinators.settle(call, value, failure));
-        call.whenComplete(
-            (value, failure) -> {
-              // Timed first, since completing the result runs the caller's code.
-              long nowNanos = context.scope().nowNanos();
-              ReplicaTrial.Outcome ended =
-                  new ReplicaTrial.Outcome(
-                      Verdict.of(call),
-                      nowNanos - beganNanos,
-                      watch.map(BatchTimeTracker.Stopwatch::stop).orElse(OptionalLong.empty()),
-                      failure == null ? 0 : version.times.runningNanosPerInput(nowNanos),
-                      Optional.ofNullable(failure));
-              if (failure == null) {
-                scan(value.value());
-              }
-              outcome.complete(ended);
-              FutureCombinators.settle(result, value, failure);
-            });
+        call.whenComplete((value, failure) -> {
+          // Timed first, since completing the result runs the caller's code.
+          long nowNanos = context.scope().nowNanos();
+          ReplicaTrial.Outcome ended =
+              new ReplicaTrial.Outcome(
+                  Verdict.of(call),
+                  nowNanos - beganNanos,
+                  watch.map(BatchTimeTracker.Stopwatch::stop).orElse(OptionalLong.empty()),
+                  failure == null ? 0 : version.times.runningNanosPerInput(nowNanos),
+                  Optional.ofNullable(failure));
+          if (failure == null) {
+            scan(value.value());
+          }
+          outcome.complete(ended);
+          FutureCombinators.settle(result, value, failure);
+        });
       }
     }
 
@@ -177,20 +176,18 @@ final class TrialCall<T> {
               trial.endPair(
                   own.comparedWith(stable), stable.comparedWith(own), context.scope().nowNanos());
             });
-    answer.whenComplete(
-        (value, failure) -> {
-          if (!judged.isDone()) {
-            long graceNanos = Math.max(GRACE_NANOS, 10 * (context.scope().nowNanos() - beganNanos));
-            judged.thenRun(
-                context
-                    .timer()
-                    .schedule(
-                        graceNanos,
-                        () ->
-                            abandon(
-                                new TimeoutException("the other version has answered long ago"))));
-          }
-        });
+    answer.whenComplete((value, failure) -> {
+      if (!judged.isDone()) {
+        long graceNanos = Math.max(GRACE_NANOS, 10 * (context.scope().nowNanos() - beganNanos));
+        judged.thenRun(
+            context
+                .timer()
+                .schedule(
+                    graceNanos,
+                    () ->
+                        abandon(new TimeoutException("the other version has answered long ago"))));
+      }
+    });
     if (isStableCopy) {
       beginOwn(isOwnCopy);
       stable.begin(true);
@@ -213,59 +210,52 @@ final class TrialCall<T> {
     long hedgeNanos = trial.hedgeNanos(deadline);
     StableQueueEstimator.Estimate estimate =
         trial.beginCall(own.version.times, context.scope().nowNanos());
-    own.outcome.thenAccept(
-        outcome -> {
-          boolean isMissed =
-              outcome.nanos() >= hedgeNanos
-                  || outcome.verdict() == Verdict.REFUSED
-                  || outcome.verdict() == Verdict.TIMED_OUT;
-          trial.endCall(
-              estimate,
-              outcome.nanos(),
-              isMissed ? OptionalLong.of(hedgeNanos) : OptionalLong.empty());
-        });
+    own.outcome.thenAccept(outcome -> {
+      boolean isMissed =
+          outcome.nanos() >= hedgeNanos
+              || outcome.verdict() == Verdict.REFUSED
+              || outcome.verdict() == Verdict.TIMED_OUT;
+      trial.endCall(
+          estimate, outcome.nanos(), isMissed ? OptionalLong.of(hedgeNanos) : OptionalLong.empty());
+    });
     Runnable rescue =
         () -> {
           stable.begin(isCopy);
           stable.result.thenAccept(answer::complete);
         };
     Runnable cancelHedge = context.timer().schedule(hedgeNanos, rescue);
-    own.result.whenComplete(
-        (value, failure) -> {
-          cancelHedge.run();
-          if (failure == null && trial.isUnusual(own.nonFinite)) {
-            stable.begin(true);
-            stable.result.whenComplete(
-                (other, second) ->
-                    answer.complete(
-                        second == null && own.nonFinite.excessOver(stable.nonFinite).isPresent()
-                            ? other
-                            : value));
-          } else if (failure == null) {
-            answer.complete(value);
-          } else if (!answer.isDone()) {
-            rescue.run();
-            stable.result.whenComplete(
-                (answered, second) -> {
-                  if (second != null) {
-                    answer.completeExceptionally(
-                        Verdict.of(stable.result) == Verdict.INVALID ? failure : second);
-                  }
-                });
+    own.result.whenComplete((value, failure) -> {
+      cancelHedge.run();
+      if (failure == null && trial.isUnusual(own.nonFinite)) {
+        stable.begin(true);
+        stable.result.whenComplete((other, second) ->
+            answer.complete(
+                second == null && own.nonFinite.excessOver(stable.nonFinite).isPresent()
+                    ? other
+                    : value));
+      } else if (failure == null) {
+        answer.complete(value);
+      } else if (!answer.isDone()) {
+        rescue.run();
+        stable.result.whenComplete((answered, second) -> {
+          if (second != null) {
+            answer.completeExceptionally(
+                Verdict.of(stable.result) == Verdict.INVALID ? failure : second);
           }
         });
+      }
+    });
   }
 
   private void abandonWithCaller() {
-    answer.whenComplete(
-        (value, failure) -> {
-          if (!own.result.isDone() || (stable.isBegun.get() && !stable.result.isDone())) {
-            abandon(
-                failure != null
-                    ? failure
-                    : new CancellationException("the other version has answered"));
-          }
-        });
+    answer.whenComplete((value, failure) -> {
+      if (!own.result.isDone() || (stable.isBegun.get() && !stable.result.isDone())) {
+        abandon(
+            failure != null
+                ? failure
+                : new CancellationException("the other version has answered"));
+      }
+    });
   }
 
   private void abandon(Throwable reason) {

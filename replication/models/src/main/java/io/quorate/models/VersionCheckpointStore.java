@@ -101,24 +101,21 @@ final class VersionCheckpointStore {
     lineage.forEach((key, value) -> metadata.put(LINEAGE + key, value));
     Map<String, ShardSource> shards = new TreeMap<>();
     new TreeMap<>(files)
-        .forEach(
-            (file, source) -> {
-              metadata.put("file." + shards.size(), file);
-              shards.put(String.valueOf(shards.size()), source);
-            });
+        .forEach((file, source) -> {
+          metadata.put("file." + shards.size(), file);
+          shards.put(String.valueOf(shards.size()), source);
+        });
     CompletableFuture<CheckpointInfo> saved =
         lastSave.thenComposeAsync(
             turn -> checkpoints.save(0, metadata, shards, SaveProgress.NONE), scope);
     lastSave = saved.exceptionally(reportedBelow -> null);
     return saved
-        .thenCompose(
-            info ->
-                catalog.add(
-                    name,
-                    version,
-                    new ModelCatalog.Content(
-                        ModelVersionManifest.of(info).digest(), info.id(), false),
-                    keep))
+        .thenCompose(info ->
+            catalog.add(
+                name,
+                version,
+                new ModelCatalog.Content(ModelVersionManifest.of(info).digest(), info.id(), false),
+                keep))
         .thenRun(() -> log.info("model published name={} version={}", name, version));
   }
 
@@ -182,16 +179,14 @@ final class VersionCheckpointStore {
   CompletableFuture<List<Report>> lineage(ModelEntry entry) {
     return checkpoints
         .list()
-        .thenApply(
-            infos ->
-                entry.versions().entrySet().stream()
-                    .flatMap(
-                        version ->
-                            infos.stream()
-                                .filter(info -> info.id().equals(version.getValue()))
-                                .filter(info -> info.metadata().containsKey(LINEAGE + "job"))
-                                .map(info -> lineageOf(version.getKey(), info.metadata())))
-                    .toList());
+        .thenApply(infos ->
+            entry.versions().entrySet().stream()
+                .flatMap(version ->
+                    infos.stream()
+                        .filter(info -> info.id().equals(version.getValue()))
+                        .filter(info -> info.metadata().containsKey(LINEAGE + "job"))
+                        .map(info -> lineageOf(version.getKey(), info.metadata())))
+                .toList());
   }
 
   private static Report lineageOf(String version, Map<String, String> metadata) {
@@ -216,22 +211,17 @@ final class VersionCheckpointStore {
   CompletableFuture<ModelVersionManifest> extract(String files, CheckpointId id, String folder) {
     return checkpoints
         .fetch(id)
-        .thenCompose(
-            info -> {
-              String job = info.metadata().get("job");
-              if (!(job + "/").startsWith(files + "/")) {
-                throw new RefusedException("checkpoint " + id + " has the files of " + job);
-              }
-              return deleteAll(folder)
-                  .thenCompose(
-                      empty ->
-                          extract(
-                              checkpoints,
-                              info,
-                              folder,
-                              shard -> ModelVersionManifest.fileOf(info, shard)))
-                  .thenApply(names -> ModelVersionManifest.of(info));
-            });
+        .thenCompose(info -> {
+          String job = info.metadata().get("job");
+          if (!(job + "/").startsWith(files + "/")) {
+            throw new RefusedException("checkpoint " + id + " has the files of " + job);
+          }
+          return deleteAll(folder)
+              .thenCompose(empty ->
+                  extract(
+                      checkpoints, info, folder, shard -> ModelVersionManifest.fileOf(info, shard)))
+              .thenApply(names -> ModelVersionManifest.of(info));
+        });
   }
 
   private CompletableFuture<List<String>> extract(
@@ -240,9 +230,8 @@ final class VersionCheckpointStore {
     for (ShardInfo shard : info.shards()) {
       String path = folder + "/" + fileOf.apply(shard.name());
       all =
-          all.thenCompose(
-                  done ->
-                      scope.<OutputStream>blocking(disk, () -> StorageStreams.write(storage, path)))
+          all.thenCompose(done ->
+                  scope.<OutputStream>blocking(disk, () -> StorageStreams.write(storage, path)))
               .thenCompose(out -> closing(out, source.read(info, shard.name(), out)));
     }
     return all.thenApply(
@@ -252,14 +241,13 @@ final class VersionCheckpointStore {
   private CompletableFuture<Void> closing(OutputStream out, CompletableFuture<Void> written) {
     return written
         .handle((done, reportedBelow) -> out)
-        .thenCompose(
-            ended ->
-                scope.blocking(
-                    disk,
-                    () -> {
-                      ended.close();
-                      return ended;
-                    }))
+        .thenCompose(ended ->
+            scope.blocking(
+                disk,
+                () -> {
+                  ended.close();
+                  return ended;
+                }))
         .thenCompose(closed -> written);
   }
 

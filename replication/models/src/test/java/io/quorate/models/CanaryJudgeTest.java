@@ -23,13 +23,12 @@ class CanaryJudgeTest {
   private static List<Signature.Port> ports(String text) {
     return Arrays.stream(text.split(" "))
         .map(port -> port.split(":", -1))
-        .map(
-            parts ->
-                new Signature.Port(
-                    parts[0],
-                    Tensor.Type.valueOf(parts[1]),
-                    Arrays.stream(parts).skip(2).map(Long::valueOf).toList(),
-                    parts.length > 2))
+        .map(parts ->
+            new Signature.Port(
+                parts[0],
+                Tensor.Type.valueOf(parts[1]),
+                Arrays.stream(parts).skip(2).map(Long::valueOf).toList(),
+                parts.length > 2))
         .toList();
   }
 

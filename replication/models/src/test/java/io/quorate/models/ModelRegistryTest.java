@@ -266,11 +266,10 @@ class ModelRegistryTest {
       all.release("one");
       all.running().forEach(name -> all.node(name).disk().flipBit(all.shards(name).get(0), 1));
       all.running()
-          .forEach(
-              name ->
-                  all.node(name)
-                      .disk()
-                      .flipBit(LocalModelFileStore.folderOf("ranker/one/model.bin"), 1));
+          .forEach(name ->
+              all.node(name)
+                  .disk()
+                  .flipBit(LocalModelFileStore.folderOf("ranker/one/model.bin"), 1));
       all.node("b").crash();
       all.node("b").restart();
       all.run(5);

@@ -37,20 +37,18 @@ class OutcomesTest {
               Deadline.after(all.deadline, all.node(name).environment().clock()::monotonicNanos);
           all.on(name)
               .answer(MODEL, "user " + all.random.nextInt(100_000), 1, end)
-              .thenAccept(
-                  answer -> {
-                    double outcome =
-                        all.random.nextDouble() < rate.applyAsDouble(answer.version()) ? 1 : 0;
-                    receipts.add(answer.receipt());
-                    all.sim.at(
-                        Duration.ofSeconds(delaySeconds),
-                        () ->
-                            counted +=
-                                all.on(any(all, nodes))
-                                        .reportOutcome(MODEL, answer.receipt(), outcome)
-                                    ? 1
-                                    : 0);
-                  });
+              .thenAccept(answer -> {
+                double outcome =
+                    all.random.nextDouble() < rate.applyAsDouble(answer.version()) ? 1 : 0;
+                receipts.add(answer.receipt());
+                all.sim.at(
+                    Duration.ofSeconds(delaySeconds),
+                    () ->
+                        counted +=
+                            all.on(any(all, nodes)).reportOutcome(MODEL, answer.receipt(), outcome)
+                                ? 1
+                                : 0);
+              });
         });
   }
 

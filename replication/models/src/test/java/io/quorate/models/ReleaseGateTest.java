@@ -90,11 +90,10 @@ class ReleaseGateTest {
   }
 
   private ReleaseGate<Integer, float[]> taking(Duration time) {
-    return ReleaseGate.of(
-        model -> {
-          node.sim.takeTime(time);
-          return score(model);
-        });
+    return ReleaseGate.of(model -> {
+      node.sim.takeTime(time);
+      return score(model);
+    });
   }
 
   @Test
@@ -115,10 +114,9 @@ class ReleaseGateTest {
   @Test
   void a_gate_that_throws_or_hangs_fails_only_its_release() {
     ReleaseGate<Integer, float[]> throwing =
-        ReleaseGate.of(
-            model -> {
-              throw new IOException("no data");
-            });
+        ReleaseGate.of(model -> {
+          throw new IOException("no data");
+        });
     assertThat(node.failureOf(release("equal", throwing)))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("no data");
@@ -152,13 +150,12 @@ class ReleaseGateTest {
   @Test
   void a_version_whose_inputs_the_main_one_cannot_take_needs_a_signature_change() {
     ReleaseGate<Integer, float[]> newInputs =
-        ReleaseGate.of(
-            model -> {
-              if (score(model) > 0.849) {
-                throw new IllegalArgumentException("input must be another");
-              }
-              return 1;
-            });
+        ReleaseGate.of(model -> {
+          if (score(model) > 0.849) {
+            throw new IllegalArgumentException("input must be another");
+          }
+          return 1;
+        });
 
     assertThat(node.failureOf(release("equal", newInputs))).isInstanceOf(RefusedException.class);
     node.await(

@@ -26,11 +26,10 @@ class RemoteReplicaTest {
                   remote.release(MODEL, "one"),
                   remote.rollback(MODEL, "one"),
                   remote.delete(MODEL)))
-          .allSatisfy(
-              change ->
-                  assertThat(all.failureOf(change))
-                      .isInstanceOf(RefusedException.class)
-                      .hasMessageContaining("on a member"));
+          .allSatisfy(change ->
+              assertThat(all.failureOf(change))
+                  .isInstanceOf(RefusedException.class)
+                  .hasMessageContaining("on a member"));
     }
   }
 
@@ -55,11 +54,10 @@ class RemoteReplicaTest {
     try (Replicas all = Replicas.fleet(1, 6)) {
       all.release("one");
       all.pods()
-          .forEach(
-              name ->
-                  all.node(name)
-                      .disk()
-                      .flipBit(LocalModelFileStore.folderOf("ranker/one/model.bin"), 1));
+          .forEach(name ->
+              all.node(name)
+                  .disk()
+                  .flipBit(LocalModelFileStore.folderOf("ranker/one/model.bin"), 1));
       List<String> holders = all.pods();
       List<String> added = all.join(3);
       holders.forEach(name -> all.sim.network().block(NodeId.of(added.get(0)), NodeId.of(name)));

@@ -370,9 +370,8 @@ final class Replicas implements AutoCloseable {
           String name = targets.get(random.nextInt(targets.size()));
           if (!paused && isReady(name)) {
             call(name, model, "user " + random.nextInt(100_000))
-                .whenComplete(
-                    (word, failure) ->
-                        answers.merge(failure == null ? word : "failed", 1, Integer::sum));
+                .whenComplete((word, failure) ->
+                    answers.merge(failure == null ? word : "failed", 1, Integer::sum));
           }
         });
   }

@@ -106,12 +106,11 @@ public final class BulkOperationPacer {
     addPagedReads(values);
     return write(bytes, () -> page.apply(this::saw))
         .whenComplete((result, failure) -> addPagedReads(-values))
-        .exceptionallyCompose(
-            failure ->
-                readBytes() - beforeBytes >= MIN_BYTES
-                        && FailureInspector.cause(failure) instanceof RefusedException
-                    ? readPatiently(values, page)
-                    : CompletableFuture.failedFuture(failure));
+        .exceptionallyCompose(failure ->
+            readBytes() - beforeBytes >= MIN_BYTES
+                    && FailureInspector.cause(failure) instanceof RefusedException
+                ? readPatiently(values, page)
+                : CompletableFuture.failedFuture(failure));
   }
 
   private synchronized void addPagedReads(int count) {

@@ -99,14 +99,13 @@ public final class BulkTransferPipeline {
     Call call = new Call(payload, 0, Optional.of(receipt), new CompletableFuture<>());
     credit.sent(payload.length);
     return begin(call)
-        .whenComplete(
-            (answer, failure) -> {
-              if (failure == null) {
-                credit.stored(payload.length);
-              } else {
-                credit.lost(payload.length);
-              }
-            });
+        .whenComplete((answer, failure) -> {
+          if (failure == null) {
+            credit.stored(payload.length);
+          } else {
+            credit.lost(payload.length);
+          }
+        });
   }
 
   private CompletableFuture<byte[]> begin(Call call) {

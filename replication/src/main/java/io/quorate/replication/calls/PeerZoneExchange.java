@@ -138,12 +138,11 @@ public final class PeerZoneExchange implements AutoCloseable {
     }
     result
         .orThrow()
-        .forEach(
-            (node, zone) -> {
-              if (node.equals(from) || !known.containsKey(node)) {
-                put(node, zone);
-              }
-            });
+        .forEach((node, zone) -> {
+          if (node.equals(from) || !known.containsKey(node)) {
+            put(node, zone);
+          }
+        });
     return of(from);
   }
 

@@ -159,17 +159,16 @@ final class ArchiveScheduler {
     int served = uncompared.size();
     // One task, so that no upload ends between the list and the comparison.
     watch("comparison", uploading, () -> uploads.missingIn(archived.newestFirst(), served > 0))
-        .whenComplete(
-            (missing, failure) -> {
-              releaseSaves();
-              if (failure == null) {
-                compared(missing, served);
-              } else if (!closed) {
-                String reason = FailureInspector.cause(failure).toString();
-                log.warn("cannot read the checkpoint archive, will retry reason={}", reason);
-                scope.schedule(pauseNanos(attempts), () -> compare(attempts + 1));
-              }
-            });
+        .whenComplete((missing, failure) -> {
+          releaseSaves();
+          if (failure == null) {
+            compared(missing, served);
+          } else if (!closed) {
+            String reason = FailureInspector.cause(failure).toString();
+            log.warn("cannot read the checkpoint archive, will retry reason={}", reason);
+            scope.schedule(pauseNanos(attempts), () -> compare(attempts + 1));
+          }
+        });
   }
 
   /** Queues the missing checkpoints; the first {@code served} calls now wait for their upload. */
@@ -313,20 +312,19 @@ final class ArchiveScheduler {
     CheckpointId id = upload.info.id();
     files.busy().hold(id);
     watch("upload of " + id, uploading, () -> uploads.upload(upload.info))
-        .whenComplete(
-            (isArchived, failure) -> {
-              // Only reserved during a pause: a save on a full disk may need the space.
-              files.busy().release(id);
-              if (failure != null) {
-                String reason = FailureInspector.cause(failure).toString();
-                log.warn("checkpoint not archived id={} reason={}", id, reason);
-                scope.schedule(pauseNanos(failures++), () -> afterPause(upload, isNewest));
-                return;
-              }
-              failures = 0;
-              ended(withListener(upload), isNewest, isArchived);
-              proceed(upload);
-            });
+        .whenComplete((isArchived, failure) -> {
+          // Only reserved during a pause: a save on a full disk may need the space.
+          files.busy().release(id);
+          if (failure != null) {
+            String reason = FailureInspector.cause(failure).toString();
+            log.warn("checkpoint not archived id={} reason={}", id, reason);
+            scope.schedule(pauseNanos(failures++), () -> afterPause(upload, isNewest));
+            return;
+          }
+          failures = 0;
+          ended(withListener(upload), isNewest, isArchived);
+          proceed(upload);
+        });
   }
 
   /**
@@ -344,14 +342,13 @@ final class ArchiveScheduler {
     }
     scope
         .blocking(uploading, () -> files.isCommitted(upload.info.id()))
-        .whenComplete(
-            (isHere, failure) -> {
-              if (failure == null && isHere && !closed) {
-                attempt(upload, true);
-              } else {
-                proceed(upload);
-              }
-            });
+        .whenComplete((isHere, failure) -> {
+          if (failure == null && isHere && !closed) {
+            attempt(upload, true);
+          } else {
+            proceed(upload);
+          }
+        });
   }
 
   /** Returns the entry that {@link #saved} has put in the place of a running upload, if any. */
@@ -403,17 +400,16 @@ final class ArchiveScheduler {
   private void deleteOld(CheckpointInfo uploaded) {
     deletions++;
     watch("deletion", uploading, () -> uploads.deleteOld(uploaded))
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null && !isDeletionFailing && !closed) {
-                log.warn(
-                    "old checkpoints not deleted from the archive, will retry after each save",
-                    FailureInspector.cause(failure));
-              }
-              isDeletionFailing = failure != null;
-              deletions--;
-              settle((key, upload) -> false);
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null && !isDeletionFailing && !closed) {
+            log.warn(
+                "old checkpoints not deleted from the archive, will retry after each save",
+                FailureInspector.cause(failure));
+          }
+          isDeletionFailing = failure != null;
+          deletions--;
+          settle((key, upload) -> false);
+        });
   }
 
   /** Downloads none of the checkpoints that {@code deleted} selects. */
@@ -482,24 +478,23 @@ final class ArchiveScheduler {
 
   private <T> void download(Callable<T> work, CompletableFuture<T> result, long attempts) {
     watch("download", downloading, work)
-        .whenComplete(
-            (found, failure) -> {
-              if (failure == null) {
-                result.complete(found);
-              } else if (isLocked(FailureInspector.cause(failure)) && !closed) {
-                if (attempts == LOCKED_ATTEMPTS) {
-                  String reason = FailureInspector.cause(failure).getMessage();
-                  log.warn("download waits for another store in this directory reason={}", reason);
-                }
-                scope.schedule(RETRY_NANOS, () -> download(work, result, attempts + 1));
-              } else {
-                result.completeExceptionally(
-                    new RefusedException(
-                        "cannot get the newest checkpoint from the archive: "
-                            + FailureInspector.cause(failure).getMessage(),
-                        FailureInspector.cause(failure)));
-              }
-            });
+        .whenComplete((found, failure) -> {
+          if (failure == null) {
+            result.complete(found);
+          } else if (isLocked(FailureInspector.cause(failure)) && !closed) {
+            if (attempts == LOCKED_ATTEMPTS) {
+              String reason = FailureInspector.cause(failure).getMessage();
+              log.warn("download waits for another store in this directory reason={}", reason);
+            }
+            scope.schedule(RETRY_NANOS, () -> download(work, result, attempts + 1));
+          } else {
+            result.completeExceptionally(
+                new RefusedException(
+                    "cannot get the newest checkpoint from the archive: "
+                        + FailureInspector.cause(failure).getMessage(),
+                    FailureInspector.cause(failure)));
+          }
+        });
   }
 
   /** Returns whether another store in this directory is downloading the same checkpoint. */

@@ -109,9 +109,8 @@ final class CheckpointCopyMaintainer {
         () -> placement.keepers().peers(),
         holders ->
             restore(holders, isStarting)
-                .whenComplete(
-                    (done, failure) ->
-                        hasData |= failure == null ? isInformed(holders) : holders.includes(self)));
+                .whenComplete((done, failure) ->
+                    hasData |= failure == null ? isInformed(holders) : holders.includes(self)));
   }
 
   /** An empty disk in a cluster must hear from a majority, or from a holder of each checkpoint. */
@@ -131,12 +130,10 @@ final class CheckpointCopyMaintainer {
           zonePolicy.requireWitnesses(holders.answered());
           return peers
               .onDisk(this::damaged)
-              .thenCompose(
-                  damaged -> {
-                    damaged.forEach(id -> holders.discount(self, id));
-                    return fetchCurrent(
-                        holders, keepLast.getAsInt(), id -> fetchWithPin(id, holders));
-                  })
+              .thenCompose(damaged -> {
+                damaged.forEach(id -> holders.discount(self, id));
+                return fetchCurrent(holders, keepLast.getAsInt(), id -> fetchWithPin(id, holders));
+              })
               .thenCompose(fetched -> surveyCheck.apply(holders));
         });
   }
@@ -173,11 +170,10 @@ final class CheckpointCopyMaintainer {
 
   private CompletableFuture<Void> deleteOn(NodeId node, CheckpointId id) {
     return node.equals(self)
-        ? peers.onDisk(
-            () -> {
-              files.delete(id);
-              return null;
-            })
+        ? peers.onDisk(() -> {
+          files.delete(id);
+          return null;
+        })
         : peers.describe(node, id).thenCompose(info -> peers.delete(node, info));
   }
 
@@ -201,16 +197,14 @@ final class CheckpointCopyMaintainer {
 
   private CompletableFuture<CheckpointHolderSurvey> survey(List<NodeId> others) {
     return CheckpointHolderSurvey.ask(peers, others, others.size(), scope)
-        .thenCompose(
-            holders ->
-                peers
-                    .onDisk(files::listed)
-                    .thenApply(
-                        own -> {
-                          holders.add(self, own);
-                          summaries.keySet().retainAll(holders.byId().keySet());
-                          return holders;
-                        }));
+        .thenCompose(holders ->
+            peers
+                .onDisk(files::listed)
+                .thenApply(own -> {
+                  holders.add(self, own);
+                  summaries.keySet().retainAll(holders.byId().keySet());
+                  return holders;
+                }));
   }
 
   /** The candidates take turns, so that a full disk blocks nothing. */
@@ -244,12 +238,11 @@ final class CheckpointCopyMaintainer {
         ? DONE
         : spareCopies
             .limitThirdCopies(holders, keepLast.getAsInt())
-            .thenCompose(
-                keptPerJob ->
-                    fetchCurrent(
-                        holders,
-                        keptPerJob,
-                        id -> wanted.contains(id) ? fetchIfRoom(id, holders, isStarting) : DONE));
+            .thenCompose(keptPerJob ->
+                fetchCurrent(
+                    holders,
+                    keptPerJob,
+                    id -> wanted.contains(id) ? fetchIfRoom(id, holders, isStarting) : DONE));
   }
 
   private int turnOf(CheckpointHolderSurvey holders, CheckpointId id) {
@@ -294,11 +287,10 @@ final class CheckpointCopyMaintainer {
       return DONE;
     }
     return CheckpointHolderSurvey.ask(peers, sources, sources.size(), scope)
-        .thenCompose(
-            now ->
-                now.answered().containsAll(sources) && !now.pins().containsKey(id)
-                    ? peers.onDisk(() -> unpinIfPresent(id))
-                    : DONE);
+        .thenCompose(now ->
+            now.answered().containsAll(sources) && !now.pins().containsKey(id)
+                ? peers.onDisk(() -> unpinIfPresent(id))
+                : DONE);
   }
 
   private Void unpinIfPresent(CheckpointId id) {
@@ -329,14 +321,13 @@ final class CheckpointCopyMaintainer {
       List<NodeId> nodes = holders.of(id);
       all =
           all.thenComposeAsync(done -> jobOf(id, nodes), scope)
-              .thenCompose(
-                  job -> {
-                    int kept = job.orElse("").isEmpty() ? keepLast.getAsInt() : keptPerJob;
-                    boolean isCurrent =
-                        job.isPresent() && newer.merge(job.get(), 1, Integer::sum) <= kept;
-                    boolean isKept = isCurrent || holders.pins().containsKey(id);
-                    return isKept ? fetch.apply(id) : DONE;
-                  });
+              .thenCompose(job -> {
+                int kept = job.orElse("").isEmpty() ? keepLast.getAsInt() : keptPerJob;
+                boolean isCurrent =
+                    job.isPresent() && newer.merge(job.get(), 1, Integer::sum) <= kept;
+                boolean isKept = isCurrent || holders.pins().containsKey(id);
+                return isKept ? fetch.apply(id) : DONE;
+              });
     }
     return all;
   }
@@ -402,23 +393,20 @@ final class CheckpointCopyMaintainer {
   /** Copies every intact checkpoint of this node, with its pin, to enough of {@code nodes}. */
   CompletableFuture<Void> handOver(List<NodeId> nodes, int copies) {
     return CheckpointHolderSurvey.ask(peers, nodes, nodes.size(), scope)
-        .thenCompose(
-            holders ->
-                peers
-                    .onDisk(files::committed)
-                    .thenCompose(own -> inSequence(own, id -> handOver(id, holders, copies))));
+        .thenCompose(holders ->
+            peers
+                .onDisk(files::committed)
+                .thenCompose(own -> inSequence(own, id -> handOver(id, holders, copies))));
   }
 
   /** Passes on the checkpoints and pins that no peer lists. Reads no other checkpoint. */
   CompletableFuture<Void> shareSoleCopies() {
     List<NodeId> others = placement.keepers().peers();
     return CheckpointHolderSurvey.ask(peers, others, others.size(), scope)
-        .thenCompose(
-            holders ->
-                peers
-                    .onDisk(files::listed)
-                    .thenCompose(
-                        own -> inSequence(own.ids(), id -> shareIfSole(id, own, holders))));
+        .thenCompose(holders ->
+            peers
+                .onDisk(files::listed)
+                .thenCompose(own -> inSequence(own.ids(), id -> shareIfSole(id, own, holders))));
   }
 
   private CompletableFuture<Void> shareIfSole(
@@ -459,11 +447,10 @@ final class CheckpointCopyMaintainer {
     candidates.addAll(
         zonePolicy.inTurn(peers.roles().holdersFirst(holders.without(id)), holders.of(id)));
     return peers
-        .onDisk(
-            () ->
-                files.judge(id).isGood()
-                    ? Optional.of(files.info(id))
-                    : Optional.<CheckpointInfo>empty())
+        .onDisk(() ->
+            files.judge(id).isGood()
+                ? Optional.of(files.info(id))
+                : Optional.<CheckpointInfo>empty())
         .thenCompose(
             info -> info.isEmpty() ? DONE : new Giving(info.get(), candidates, copies).next())
         .whenComplete((done, failure) -> files.busy().release(id));

@@ -24,18 +24,15 @@ record CheckpointDeleter(
   private static final Logger log = LoggerFactory.getLogger(CheckpointDeleter.class);
 
   CompletableFuture<Void> delete(CheckpointId id) {
-    return store.whenFormed(
-        () ->
-            copies
-                .deletions()
-                .map(record -> deleteEverywhere(id, record))
-                .orElseGet(
-                    () ->
-                        store.changeFiles(
-                            () -> {
-                              requireUnused(id);
-                              return deleteOwn(id);
-                            })));
+    return store.whenFormed(() ->
+        copies
+            .deletions()
+            .map(record -> deleteEverywhere(id, record))
+            .orElseGet(() ->
+                store.changeFiles(() -> {
+                  requireUnused(id);
+                  return deleteOwn(id);
+                })));
   }
 
   private CompletableFuture<Void> deleteEverywhere(CheckpointId id, DeletionRecord record) {

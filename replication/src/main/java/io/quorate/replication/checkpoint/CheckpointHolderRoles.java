@@ -113,12 +113,11 @@ final class CheckpointHolderRoles {
         : catalog
             .orElseThrow()
             .holders(id)
-            .thenAccept(
-                holders -> {
-                  if (holders.contains(self)) {
-                    confirmed = true;
-                  }
-                });
+            .thenAccept(holders -> {
+              if (holders.contains(self)) {
+                confirmed = true;
+              }
+            });
   }
 
   /** Makes this standby a holder, unless {@code maxHolders} of the {@code members} are holders. */
@@ -129,13 +128,12 @@ final class CheckpointHolderRoles {
             id,
             generation.orElseThrow(),
             holders -> members.stream().filter(holders::contains).count() < maxHolders)
-        .thenApply(
-            held -> {
-              if (held) {
-                confirmed = true;
-              }
-              return held;
-            });
+        .thenApply(held -> {
+          if (held) {
+            confirmed = true;
+          }
+          return held;
+        });
   }
 
   /** Completes on {@code loop} once this node may have files of the store. */

@@ -44,11 +44,10 @@ record CheckpointHolderSurvey(
     void write(ByteWriter out) {
       out.varint(ids.size());
       ids.forEach(id -> CheckpointMessage.writeId(out, id));
-      pins.forEach(
-          (id, holder) -> {
-            CheckpointMessage.writeId(out, id);
-            out.text(holder);
-          });
+      pins.forEach((id, holder) -> {
+        CheckpointMessage.writeId(out, id);
+        out.text(holder);
+      });
     }
   }
 

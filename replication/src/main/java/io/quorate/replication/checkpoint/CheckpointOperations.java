@@ -114,19 +114,18 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
 
   /** Receives each list of the cluster. */
   void follow(List<ListedNode> nodes) {
-    scope.execute(
-        () -> {
-          copies.follow(nodes);
-          List<NodeId> ids = StoreNodeListCodec.idsOf(nodes);
-          boolean isOther = !ids.equals(listed);
-          listed = ids;
-          handOver.ifPresent(its -> its.track(ids));
-          hasLeft &= !(isOther && ids.contains(self));
-          gate.open();
-          if (isOther && ids.contains(self) && !scope.isClosed()) {
-            upkeep().restoreSoon();
-          }
-        });
+    scope.execute(() -> {
+      copies.follow(nodes);
+      List<NodeId> ids = StoreNodeListCodec.idsOf(nodes);
+      boolean isOther = !ids.equals(listed);
+      listed = ids;
+      handOver.ifPresent(its -> its.track(ids));
+      hasLeft &= !(isOther && ids.contains(self));
+      gate.open();
+      if (isOther && ids.contains(self) && !scope.isClosed()) {
+        upkeep().restoreSoon();
+      }
+    });
   }
 
   private CheckpointCopyMaintainer upkeep() {
@@ -152,18 +151,13 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
 
   @Override
   public CompletableFuture<Report> report() {
-    return scope.call(
-        () ->
-            CompletableFuture.completedFuture(
-                Report.of("backup", true)
-                    .with("members", members().stream().filter(this::keepsCopies).toList())
-                    .with(
-                        "ready",
-                        copies.upkeep().map(CheckpointCopyMaintainer::hasData).orElse(true))
-                    .with(
-                        "missingCopy",
-                        copies.upkeep().flatMap(CheckpointCopyMaintainer::missingCopy))
-                    .with("copies", copies.keepers().copies())));
+    return scope.call(() ->
+        CompletableFuture.completedFuture(
+            Report.of("backup", true)
+                .with("members", members().stream().filter(this::keepsCopies).toList())
+                .with("ready", copies.upkeep().map(CheckpointCopyMaintainer::hasData).orElse(true))
+                .with("missingCopy", copies.upkeep().flatMap(CheckpointCopyMaintainer::missingCopy))
+                .with("copies", copies.keepers().copies())));
   }
 
   CompletableFuture<Void> hasData() {
@@ -176,20 +170,18 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
     }
     return upkeep()
         .restore()
-        .thenRun(
-            () -> {
-              if (!upkeep().hasData()) {
-                throw new RefusedException("too few nodes have listed their checkpoints");
-              }
-            });
+        .thenRun(() -> {
+          if (!upkeep().hasData()) {
+            throw new RefusedException("too few nodes have listed their checkpoints");
+          }
+        });
   }
 
   private CompletableFuture<Handoff> moveTo(Reconfiguration change) {
-    return scope.call(
-        () -> {
-          handOver.orElseThrow().beginFrom(change.former());
-          return handOver.get().await(StoreNodeListCodec.idsOf(change.nodes()));
-        });
+    return scope.call(() -> {
+      handOver.orElseThrow().beginFrom(change.former());
+      return handOver.get().await(StoreNodeListCodec.idsOf(change.nodes()));
+    });
   }
 
   /** This node's part in a {@link DecommissionProtocol}. */
@@ -206,11 +198,10 @@ final class CheckpointOperations implements Operable.Movable, WriteHandoff {
 
   @Override
   public CompletableFuture<?> handOffWrites() {
-    return store.whenFormed(
-        () ->
-            copies.keepers().peers().isEmpty()
-                ? CompletableFuture.allOf()
-                : upkeep().shareSoleCopies());
+    return store.whenFormed(() ->
+        copies.keepers().peers().isEmpty()
+            ? CompletableFuture.allOf()
+            : upkeep().shareSoleCopies());
   }
 
   @Override

@@ -29,25 +29,23 @@ final class CheckpointPinner {
 
   /** Pins the checkpoint for {@code holder}, which is empty for an anonymous pin. */
   CompletableFuture<Void> pin(CheckpointId id, String holder) {
-    return changePin(
-        () -> {
-          files.info(id);
-          files.pin(id, holder);
-          archiver.ifPresent(its -> scope.finish(its::compareAgain));
-          return Optional.of(new CheckpointMessage.Pin(id, holder));
-        });
+    return changePin(() -> {
+      files.info(id);
+      files.pin(id, holder);
+      archiver.ifPresent(its -> scope.finish(its::compareAgain));
+      return Optional.of(new CheckpointMessage.Pin(id, holder));
+    });
   }
 
   /** Removes the pin, regardless of its holder. */
   CompletableFuture<Void> unpin(CheckpointId id) {
-    return changePin(
-        () -> {
-          if (!files.pinned(id)) {
-            // Fails for an unknown id. After a failed repair, only the pin is left.
-            files.info(id);
-          }
-          return removePin(id, "");
-        });
+    return changePin(() -> {
+      if (!files.pinned(id)) {
+        // Fails for an unknown id. After a failed repair, only the pin is left.
+        files.info(id);
+      }
+      return removePin(id, "");
+    });
   }
 
   /** Removes the pin if {@code holder} has set it. */
@@ -63,12 +61,11 @@ final class CheckpointPinner {
 
   /** Runs {@code change} on the disk, and shares the message that it returns with the peers. */
   private CompletableFuture<Void> changePin(Callable<Optional<CheckpointMessage>> change) {
-    return store.whenFormed(
-        () ->
-            store
-                .changeFiles(change)
-                .thenCompose(
-                    message -> message.map(this::sharePin).orElseGet(CompletableFuture::allOf)));
+    return store.whenFormed(() ->
+        store
+            .changeFiles(change)
+            .thenCompose(
+                message -> message.map(this::sharePin).orElseGet(CompletableFuture::allOf)));
   }
 
   /**
@@ -77,16 +74,15 @@ final class CheckpointPinner {
   private CompletableFuture<Void> sharePin(CheckpointMessage change) {
     return copies
         .share(change)
-        .thenAccept(
-            enough -> {
-              if (!enough && change instanceof CheckpointMessage.Pin pin) {
-                throw new IndeterminateException(
-                    "checkpoint "
-                        + pin.id()
-                        + " is pinned on this node, but on fewer than "
-                        + copies.keepers().copies()
-                        + " nodes: pin it again later");
-              }
-            });
+        .thenAccept(enough -> {
+          if (!enough && change instanceof CheckpointMessage.Pin pin) {
+            throw new IndeterminateException(
+                "checkpoint "
+                    + pin.id()
+                    + " is pinned on this node, but on fewer than "
+                    + copies.keepers().copies()
+                    + " nodes: pin it again later");
+          }
+        });
   }
 }

@@ -55,12 +55,11 @@ record CheckpointRecovery(
   /** Runs {@code work} once this node has the checkpoints of the others. */
   private <T> CompletableFuture<T> withAll(Callable<T> work) {
     return store
-        .whenFormed(
-            () ->
-                copies
-                    .upkeep()
-                    .map(upkeep -> upkeep.fetchAll(copies::requireRecorded))
-                    .orElse(CompletableFuture.allOf()))
+        .whenFormed(() ->
+            copies
+                .upkeep()
+                .map(upkeep -> upkeep.fetchAll(copies::requireRecorded))
+                .orElse(CompletableFuture.allOf()))
         .thenCompose(fetched -> onLane(work));
   }
 
@@ -86,20 +85,17 @@ record CheckpointRecovery(
   }
 
   private CompletableFuture<Void> deleteExcept(List<CheckpointId> kept) {
-    return store.whenFormed(
-        () ->
-            copies
-                .upkeep()
-                .map(its -> its.deleteExcept(kept).thenCompose(done -> copies.recordOnly(kept)))
-                .orElseGet(
-                    () ->
-                        store.onLane(
-                            () -> {
-                              files.committed().stream()
-                                  .filter(id -> !kept.contains(id))
-                                  .forEach(files::delete);
-                              return null;
-                            })));
+    return store.whenFormed(() ->
+        copies
+            .upkeep()
+            .map(its -> its.deleteExcept(kept).thenCompose(done -> copies.recordOnly(kept)))
+            .orElseGet(() ->
+                store.onLane(() -> {
+                  files.committed().stream()
+                      .filter(id -> !kept.contains(id))
+                      .forEach(files::delete);
+                  return null;
+                })));
   }
 
   /** Completes with the number of checkpoints in the stream, once they have their copies. */
@@ -111,15 +107,14 @@ record CheckpointRecovery(
       InputStream in, Function<List<CheckpointId>, CompletableFuture<Void>> then) {
     // Retention would delete restored checkpoints that are older than the present ones.
     List<CheckpointBackup.Item> held = new CopyOnWriteArrayList<>();
-    return store.whenFormed(
-        () ->
-            copies
-                .roles()
-                .becomeHolder(scope)
-                .thenCompose(holding -> read(in, held))
-                .thenCompose(this::replicate)
-                .thenCompose(ids -> then.apply(ids).thenApply(done -> (long) ids.size()))
-                .whenComplete((count, failure) -> CheckpointBackup.release(files, held)));
+    return store.whenFormed(() ->
+        copies
+            .roles()
+            .becomeHolder(scope)
+            .thenCompose(holding -> read(in, held))
+            .thenCompose(this::replicate)
+            .thenCompose(ids -> then.apply(ids).thenApply(done -> (long) ids.size()))
+            .whenComplete((count, failure) -> CheckpointBackup.release(files, held)));
   }
 
   /** A restore brings deleted checkpoints back too. */

@@ -138,11 +138,10 @@ final class CheckpointReplicator {
             .skip(1)
             .filter(older -> older.result.isDone())
             .toList()
-            .forEach(
-                older -> {
-                  waiting.remove(older);
-                  busy.release(older.info.id());
-                });
+            .forEach(older -> {
+              waiting.remove(older);
+              busy.release(older.info.id());
+            });
         waiting.add(this);
         if (waiting.size() == 1) {
           begin(line);
@@ -220,11 +219,10 @@ final class CheckpointReplicator {
     CompletableFuture<Void> result = new CompletableFuture<>();
     peers
         .push(peer, info)
-        .thenCompose(
-            pushed ->
-                placement.keepers().followsList()
-                    ? peers.copyPin(peer, info.id())
-                    : CompletableFuture.completedFuture(null))
+        .thenCompose(pushed ->
+            placement.keepers().followsList()
+                ? peers.copyPin(peer, info.id())
+                : CompletableFuture.completedFuture(null))
         .whenCompleteAsync(
             (pushed, failure) -> {
               if (failure == null) {
@@ -236,14 +234,13 @@ final class CheckpointReplicator {
                     PUSH_RETRY_NANOS,
                     () ->
                         push(peer, info, attempts - 1)
-                            .whenComplete(
-                                (again, e) -> {
-                                  if (e == null) {
-                                    result.complete(null);
-                                  } else {
-                                    result.completeExceptionally(e);
-                                  }
-                                }));
+                            .whenComplete((again, e) -> {
+                              if (e == null) {
+                                result.complete(null);
+                              } else {
+                                result.completeExceptionally(e);
+                              }
+                            }));
               }
             },
             loop);

@@ -51,11 +51,10 @@ final class CheckpointSpaceReclaimer {
 
   /** As {@link #call}. */
   void run(Runnable work) {
-    call(
-        () -> {
-          work.run();
-          return true;
-        });
+    call(() -> {
+      work.run();
+      return true;
+    });
   }
 
   /**
@@ -87,15 +86,14 @@ final class CheckpointSpaceReclaimer {
   private Set<CheckpointId> oldestFirst() {
     Set<CheckpointId> old = new TreeSet<>();
     Retention.byJob(files)
-        .forEach(
-            (job, newestFirst) -> {
-              int newestIntact = 0;
-              while (newestIntact < newestFirst.size()
-                  && !isIntact(job, newestFirst.get(newestIntact))) {
-                newestIntact++;
-              }
-              newestFirst.stream().skip(newestIntact + 1L).forEach(old::add);
-            });
+        .forEach((job, newestFirst) -> {
+          int newestIntact = 0;
+          while (newestIntact < newestFirst.size()
+              && !isIntact(job, newestFirst.get(newestIntact))) {
+            newestIntact++;
+          }
+          newestFirst.stream().skip(newestIntact + 1L).forEach(old::add);
+        });
     return old;
   }
 

@@ -31,14 +31,13 @@ final class ConflictingCheckpointCleaner {
   CompletableFuture<Void> delete(CheckpointBackup.Restored restored) {
     replaced.addAll(restored.replaced());
     return CheckpointHolderSurvey.ask(peers, nodes, nodes.size(), scope)
-        .thenCompose(
-            holders -> {
-              List<CompletableFuture<?>> deletions = new ArrayList<>();
-              for (CheckpointInfo info : restored.checkpoints()) {
-                holders.of(info.id()).forEach(node -> deletions.add(deleteOn(node, info)));
-              }
-              return FutureCombinators.all(deletions).thenRun(() -> requireAll(holders.answered()));
-            });
+        .thenCompose(holders -> {
+          List<CompletableFuture<?>> deletions = new ArrayList<>();
+          for (CheckpointInfo info : restored.checkpoints()) {
+            holders.of(info.id()).forEach(node -> deletions.add(deleteOn(node, info)));
+          }
+          return FutureCombinators.all(deletions).thenRun(() -> requireAll(holders.answered()));
+        });
   }
 
   private CompletableFuture<Void> deleteOn(NodeId node, CheckpointInfo info) {
@@ -46,14 +45,13 @@ final class ConflictingCheckpointCleaner {
         .describe(node, info.id())
         // The copy that follows replaces a damaged checkpoint, and a deleted one is no obstacle.
         .exceptionally(failure -> info)
-        .thenCompose(
-            other -> {
-              if (other.equals(info)) {
-                return CompletableFuture.completedFuture(null);
-              }
-              replaced.add(info.id());
-              return peers.delete(node, other);
-            });
+        .thenCompose(other -> {
+          if (other.equals(info)) {
+            return CompletableFuture.completedFuture(null);
+          }
+          replaced.add(info.id());
+          return peers.delete(node, other);
+        });
   }
 
   private void requireAll(SortedSet<NodeId> answered) {

@@ -405,11 +405,10 @@ final class DeletionRecord implements AutoCloseable {
 
   private CompletableFuture<Void> readWritten() {
     return read()
-        .exceptionally(
-            failure -> {
-              throw new IndeterminateException(
-                  "the record of deleted checkpoints was written, but not read again", failure);
-            });
+        .exceptionally(failure -> {
+          throw new IndeterminateException(
+              "the record of deleted checkpoints was written, but not read again", failure);
+        });
   }
 
   private static long versionOf(Optional<AgreedValue.Version<byte[]>> found) {

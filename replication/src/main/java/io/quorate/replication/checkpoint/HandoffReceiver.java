@@ -55,11 +55,10 @@ final class HandoffReceiver {
     }
     CompletableFuture<Boolean> isKept = fetch.thenApply(done -> true);
     scope.finishAfter(REPORT_NANOS, () -> isKept.complete(false));
-    return isKept.thenApply(
-        kept -> {
-          requireStaying();
-          return new ByteWriter().bool(kept).varint(peers.fetchedBytes(keep.id())).toByteArray();
-        });
+    return isKept.thenApply(kept -> {
+      requireStaying();
+      return new ByteWriter().bool(kept).varint(peers.fetchedBytes(keep.id())).toByteArray();
+    });
   }
 
   private void requireStaying() {
@@ -88,9 +87,8 @@ final class HandoffReceiver {
               return peers.fetch(trainer, keep.id());
             },
             scope)
-        .thenCompose(
-            fetched ->
-                peers.onDisk(() -> new Retention(files, keepLast.getAsInt()).collect(Set.of())))
+        .thenCompose(fetched ->
+            peers.onDisk(() -> new Retention(files, keepLast.getAsInt()).collect(Set.of())))
         .thenRun(() -> {});
   }
 }

@@ -57,15 +57,14 @@ final class JobPlacement implements JobStoreRegistry.Placement {
     if (openers.isEmpty()) {
       return CompletableFuture.completedFuture(null);
     }
-    return scope.call(
-        () -> {
-          if (excusedByJob.isEmpty()) {
-            scope.every(REFRESH_NANOS, this::refreshIfNarrowed);
-          }
-          excusedByJob.put(job, excused);
-          participantsByJob.put(job, participants);
-          return refresh();
-        });
+    return scope.call(() -> {
+      if (excusedByJob.isEmpty()) {
+        scope.every(REFRESH_NANOS, this::refreshIfNarrowed);
+      }
+      excusedByJob.put(job, excused);
+      participantsByJob.put(job, participants);
+      return refresh();
+    });
   }
 
   /** A node may open the store without joining a job. */

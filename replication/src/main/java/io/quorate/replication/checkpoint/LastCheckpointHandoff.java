@@ -85,14 +85,13 @@ final class LastCheckpointHandoff {
         .onDisk(this::newestAndPinned)
         .thenAccept(left::addAll)
         .thenCompose(found -> offerToFirst(candidates))
-        .exceptionally(
-            failure -> {
-              log.warn(
-                  "last checkpoint not handed off, keep a disk of its holders holders={} reason={}",
-                  holders,
-                  FailureInspector.reason(failure));
-              return null;
-            });
+        .exceptionally(failure -> {
+          log.warn(
+              "last checkpoint not handed off, keep a disk of its holders holders={} reason={}",
+              holders,
+              FailureInspector.reason(failure));
+          return null;
+        });
   }
 
   private boolean isTrainer(NodeId node) {
@@ -147,18 +146,17 @@ final class LastCheckpointHandoff {
     nodes.stream()
         .filter(node -> isTrainer(node) || node.equals(nodes.get(0)))
         .forEach(node -> scope.then(probes.get(node), (answer, failure) -> first.complete(node)));
-    return first.thenCompose(
-        node ->
-            probes
-                .get(node)
-                .thenAccept(isSpare -> requireEligible(node, isSpare))
-                .thenCompose(eligible -> offerLeft(node))
-                .exceptionallyComposeAsync(
-                    failure -> {
-                      problems.add(node + ": " + FailureInspector.reason(failure));
-                      return offerToFirst(nodes.stream().filter(its -> !its.equals(node)).toList());
-                    },
-                    scope));
+    return first.thenCompose(node ->
+        probes
+            .get(node)
+            .thenAccept(isSpare -> requireEligible(node, isSpare))
+            .thenCompose(eligible -> offerLeft(node))
+            .exceptionallyComposeAsync(
+                failure -> {
+                  problems.add(node + ": " + FailureInspector.reason(failure));
+                  return offerToFirst(nodes.stream().filter(its -> !its.equals(node)).toList());
+                },
+                scope));
   }
 
   private void requireEligible(NodeId node, boolean isSpare) {

@@ -70,19 +70,18 @@ final class NearestCheckpointFetch {
 
   private void look(long pauseNanos) {
     Search inZone = new Search(near, this::fetch);
-    inZone.otherwise(
-        () -> {
-          long earlier = inZone.lacking.stream().filter(node -> node.compareTo(self) < 0).count();
-          long turnNanos = TURN_NANOS + Math.max(0, bytes) * NANOS_PER_BYTE;
-          if (scope.nowNanos() - beganNanos >= earlier * turnNanos
-              || (far.isEmpty() && without.containsAll(near))) {
-            new Search(far, this::fetch).otherwise(this::useReserve);
-          } else if (bytes < 0 && pauseNanos == MAX_PAUSE_NANOS) {
-            new Search(far, this::measure).otherwise(this::useReserve);
-          } else {
-            scope.later(pauseNanos, () -> look(Math.min(MAX_PAUSE_NANOS, 2 * pauseNanos)));
-          }
-        });
+    inZone.otherwise(() -> {
+      long earlier = inZone.lacking.stream().filter(node -> node.compareTo(self) < 0).count();
+      long turnNanos = TURN_NANOS + Math.max(0, bytes) * NANOS_PER_BYTE;
+      if (scope.nowNanos() - beganNanos >= earlier * turnNanos
+          || (far.isEmpty() && without.containsAll(near))) {
+        new Search(far, this::fetch).otherwise(this::useReserve);
+      } else if (bytes < 0 && pauseNanos == MAX_PAUSE_NANOS) {
+        new Search(far, this::measure).otherwise(this::useReserve);
+      } else {
+        scope.later(pauseNanos, () -> look(Math.min(MAX_PAUSE_NANOS, 2 * pauseNanos)));
+      }
+    });
   }
 
   private CompletableFuture<?> fetch(NodeId holder) {

@@ -51,11 +51,10 @@ final class NewestCheckpointRecord {
   record Entry(CheckpointId newest, Optional<CheckpointId> sparse) {
     Entry merge(Optional<Entry> other) {
       return other
-          .map(
-              its ->
-                  new Entry(
-                      follows(newest, Optional.of(its.newest)) ? newest : its.newest,
-                      sparse.filter(own -> follows(own, its.sparse)).or(its::sparse)))
+          .map(its ->
+              new Entry(
+                  follows(newest, Optional.of(its.newest)) ? newest : its.newest,
+                  sparse.filter(own -> follows(own, its.sparse)).or(its::sparse)))
           .orElse(this);
     }
 
@@ -168,12 +167,11 @@ final class NewestCheckpointRecord {
   CompletableFuture<Void> lower(CheckpointId id) {
     return value
         .read()
-        .thenCompose(
-            found ->
-                found
-                    .map(its -> Entry.decode(its.value()))
-                    .map(stored -> replace(found, stored.atMost(id)))
-                    .orElse(CompletableFuture.completedFuture(true)))
+        .thenCompose(found ->
+            found
+                .map(its -> Entry.decode(its.value()))
+                .map(stored -> replace(found, stored.atMost(id)))
+                .orElse(CompletableFuture.completedFuture(true)))
         .thenRunAsync(() -> known = Optional.empty(), scope);
   }
 

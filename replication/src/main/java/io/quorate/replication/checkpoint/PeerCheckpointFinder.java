@@ -146,16 +146,15 @@ final class PeerCheckpointFinder {
     NewestCheckpointRecord record = newest.orElseThrow();
     return record
         .read()
-        .thenRun(
-            () -> {
-              // Without the record, the answer of a standby proves nothing.
-              if (record.hasSparseAfter(found)
-                  || !record.wasRead() && survey.answered().stream().anyMatch(roles::isStandby)) {
-                throw new RefusedException(
-                    absentHolders(survey)
-                        + " do not answer, and may have all copies of the newest checkpoint");
-              }
-            });
+        .thenRun(() -> {
+          // Without the record, the answer of a standby proves nothing.
+          if (record.hasSparseAfter(found)
+              || !record.wasRead() && survey.answered().stream().anyMatch(roles::isStandby)) {
+            throw new RefusedException(
+                absentHolders(survey)
+                    + " do not answer, and may have all copies of the newest checkpoint");
+          }
+        });
   }
 
   /**
@@ -166,18 +165,17 @@ final class PeerCheckpointFinder {
   CompletableFuture<Optional<CheckpointInfo>> describeUnpinned(
       CheckpointId id, Optional<CheckpointInfo> own) {
     return (own.isPresent() ? askWitnesses() : askAll(placement.peersAndSpares()))
-        .thenCompose(
-            survey -> {
-              if (survey.pins().containsKey(id)) {
-                throw new RefusedException("checkpoint " + id + " is pinned on another node");
-              } else if (own.isEmpty() && !survey.of(id).isEmpty()) {
-                return peers.describe(survey.of(id).get(0), id).thenApply(Optional::of);
-              } else if (own.isEmpty() && mayMissPins(survey)) {
-                throw new RefusedException(
-                    absentHolders(survey) + " do not answer, and may have checkpoint " + id);
-              }
-              return CompletableFuture.completedFuture(own);
-            });
+        .thenCompose(survey -> {
+          if (survey.pins().containsKey(id)) {
+            throw new RefusedException("checkpoint " + id + " is pinned on another node");
+          } else if (own.isEmpty() && !survey.of(id).isEmpty()) {
+            return peers.describe(survey.of(id).get(0), id).thenApply(Optional::of);
+          } else if (own.isEmpty() && mayMissPins(survey)) {
+            throw new RefusedException(
+                absentHolders(survey) + " do not answer, and may have checkpoint " + id);
+          }
+          return CompletableFuture.completedFuture(own);
+        });
   }
 
   private boolean mayMissPins(CheckpointHolderSurvey survey) {
@@ -244,19 +242,18 @@ final class PeerCheckpointFinder {
   /** Fails if the peers have a checkpoint of another node that takes precedence over {@code id}. */
   CompletableFuture<Void> requireNewest(CheckpointId id) {
     return askWitnesses()
-        .thenAccept(
-            holders -> {
-              for (CheckpointId other : holders.byId().keySet()) {
-                if (other.compareTo(id) > 0 && !other.origin().equals(self)) {
-                  throw new IndeterminateException(
-                      "checkpoint "
-                          + id
-                          + " was begun while this node was cut off, and "
-                          + other
-                          + " counts as newer: save again");
-                }
-              }
-            });
+        .thenAccept(holders -> {
+          for (CheckpointId other : holders.byId().keySet()) {
+            if (other.compareTo(id) > 0 && !other.origin().equals(self)) {
+              throw new IndeterminateException(
+                  "checkpoint "
+                      + id
+                      + " was begun while this node was cut off, and "
+                      + other
+                      + " counts as newer: save again");
+            }
+          }
+        });
   }
 
   /** See {@link Copies#newerThan}. */
@@ -266,17 +263,15 @@ final class PeerCheckpointFinder {
       Function<Optional<CheckpointInfo>, CompletableFuture<Optional<CheckpointInfo>>> archived) {
     return askAll(placement.keepers().peers())
         .thenCombine(spread.learn(), (holders, zones) -> holders)
-        .thenCompose(
-            holders -> {
-              spread.requireWitnesses(holders.answered());
-              return fetchNewer(holders, local, job)
-                  .thenCompose(found -> orFromSpares(holders, found, job))
-                  .thenCompose(archived)
-                  .thenCompose(
-                      found ->
-                          requireRecorded(holders, found.map(CheckpointInfo::id))
-                              .thenApply(current -> found));
-            });
+        .thenCompose(holders -> {
+          spread.requireWitnesses(holders.answered());
+          return fetchNewer(holders, local, job)
+              .thenCompose(found -> orFromSpares(holders, found, job))
+              .thenCompose(archived)
+              .thenCompose(found ->
+                  requireRecorded(holders, found.map(CheckpointInfo::id))
+                      .thenApply(current -> found));
+        });
   }
 
   /**
@@ -292,13 +287,12 @@ final class PeerCheckpointFinder {
     }
     NewestCheckpointRecord record = newest.orElseThrow();
     return (record.wasRead() ? CompletableFuture.allOf() : record.read())
-        .thenCompose(
-            read ->
-                spares.size() > 1
-                        || (record.isAfter(found.map(CheckpointInfo::id))
-                            && record.isAfter(keepers.newest()))
-                    ? askAll(spares).thenCompose(holders -> fetchNewer(holders, found, job))
-                    : CompletableFuture.completedFuture(found));
+        .thenCompose(read ->
+            spares.size() > 1
+                    || (record.isAfter(found.map(CheckpointInfo::id))
+                        && record.isAfter(keepers.newest()))
+                ? askAll(spares).thenCompose(holders -> fetchNewer(holders, found, job))
+                : CompletableFuture.completedFuture(found));
   }
 
   private CompletableFuture<Optional<CheckpointInfo>> fetchNewer(
@@ -342,18 +336,14 @@ final class PeerCheckpointFinder {
       return CompletableFuture.completedFuture(Optional.empty());
     }
     CompletableFuture<Boolean> isWanted =
-        job.map(
-                name ->
-                    peers
-                        .describe(source.peer, source.id)
-                        .thenApply(info -> Retention.jobOf(info).equals(name)))
+        job.map(name ->
+                peers
+                    .describe(source.peer, source.id)
+                    .thenApply(info -> Retention.jobOf(info).equals(name)))
             .orElse(CompletableFuture.completedFuture(true));
     return isWanted
-        .thenCompose(
-            wanted ->
-                wanted
-                    ? peers.fetch(source.peer, source.id)
-                    : CompletableFuture.completedFuture(null))
+        .thenCompose(wanted ->
+            wanted ? peers.fetch(source.peer, source.id) : CompletableFuture.completedFuture(null))
         .handleAsync(
             (info, failure) -> {
               if (failure != null) {

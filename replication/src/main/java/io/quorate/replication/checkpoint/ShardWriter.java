@@ -49,12 +49,11 @@ final class ShardWriter {
               .blocking(
                   threadAllocator.executor(lane),
                   () -> files.writeShard(id, source.getKey(), source.getValue()))
-              .thenApply(
-                  shard -> {
-                    written.put(shard.name(), shard);
-                    progress.shardWritten(shard, written.size(), sources.size());
-                    return shard;
-                  }));
+              .thenApply(shard -> {
+                written.put(shard.name(), shard);
+                progress.shardWritten(shard, written.size(), sources.size());
+                return shard;
+              }));
     }
     // All writes must have ended before the directory may be changed again.
     return FutureCombinators.all(all)

@@ -53,15 +53,13 @@ final class SharedRetention {
                 open,
                 "read the options",
                 open.repeat(shared::read, StepRetryRule.pausing(200_000_000L, 5_000_000_000L))
-                    .thenAccept(
-                        found ->
-                            found
-                                .map(its -> SharedOptions.decode(its.value()))
-                                .ifPresent(
-                                    its ->
-                                        copies.retain(
-                                            (int) its.get("keepLast", Integer.MAX_VALUE),
-                                            (int) its.get("copies", 1)))));
+                    .thenAccept(found ->
+                        found
+                            .map(its -> SharedOptions.decode(its.value()))
+                            .ifPresent(its ->
+                                copies.retain(
+                                    (int) its.get("keepLast", Integer.MAX_VALUE),
+                                    (int) its.get("copies", 1)))));
     Registration watch = shared.watch(unconfirmed -> read.run());
     read.run();
     return watch;

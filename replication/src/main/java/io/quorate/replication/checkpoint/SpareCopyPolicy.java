@@ -90,13 +90,12 @@ final class SpareCopyPolicy {
       return CompletableFuture.completedFuture(MAX_THIRD_COPIES);
     }
     return FutureCombinators.values(others.stream().map(peers::isSpare).toList())
-        .thenCompose(
-            spares ->
-                spares.contains(true)
-                    ? CompletableFuture.completedFuture(keepLast)
-                    : peers
-                        .onDisk(() -> collectThirdCopies(survey, others))
-                        .thenApply(deleted -> MAX_THIRD_COPIES));
+        .thenCompose(spares ->
+            spares.contains(true)
+                ? CompletableFuture.completedFuture(keepLast)
+                : peers
+                    .onDisk(() -> collectThirdCopies(survey, others))
+                    .thenApply(deleted -> MAX_THIRD_COPIES));
   }
 
   /** Deletes the older checkpoints of jobs, except those that a trainer lacks. Blocks. */
@@ -136,11 +135,10 @@ final class SpareCopyPolicy {
     boolean isThird = isStandby || copies > 1;
     return peers
         .onDisk(() -> isThird ? hasAmpleRoom(bytes) : files.usableBytes() / NEEDED_ROOM > bytes)
-        .thenCompose(
-            hasRoom ->
-                hasRoom && isStandby
-                    ? roles.joinHolders(maxHolders, placement.listed())
-                    : CompletableFuture.completedFuture(hasRoom));
+        .thenCompose(hasRoom ->
+            hasRoom && isStandby
+                ? roles.joinHolders(maxHolders, placement.listed())
+                : CompletableFuture.completedFuture(hasRoom));
   }
 
   /** Returns whether a third copy fits, and leaves at least half of the space free. Blocks. */

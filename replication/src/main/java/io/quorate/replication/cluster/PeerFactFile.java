@@ -85,20 +85,15 @@ public final class PeerFactFile {
               ChecksummedFile.write(storage, path, file);
               return null;
             })
-        .exceptionally(
-            failure -> {
-              if (isFirst && !scope.isClosed()) {
-                log.warn(
-                    "file not written yet file={} reason={}",
-                    path,
-                    FailureInspector.reason(failure));
-              }
-              scope.later(
-                  RETRY_NANOS,
-                  () ->
-                      BackgroundFailureLogger.watch(
-                          scope, "write " + path, attempt(content, false)));
-              return null;
-            });
+        .exceptionally(failure -> {
+          if (isFirst && !scope.isClosed()) {
+            log.warn(
+                "file not written yet file={} reason={}", path, FailureInspector.reason(failure));
+          }
+          scope.later(
+              RETRY_NANOS,
+              () -> BackgroundFailureLogger.watch(scope, "write " + path, attempt(content, false)));
+          return null;
+        });
   }
 }

@@ -50,11 +50,10 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
     return cluster
         .agreed(valueName)
         .read()
-        .thenApply(
-            found ->
-                found
-                    .map(version -> decode(version.value()))
-                    .orElseGet(() -> in(spec.directories().get(0))));
+        .thenApply(found ->
+            found
+                .map(version -> decode(version.value()))
+                .orElseGet(() -> in(spec.directories().get(0))));
   }
 
   /** Reads the options of a store, and completes with its definition for a backup. */

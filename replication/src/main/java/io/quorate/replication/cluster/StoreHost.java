@@ -108,9 +108,8 @@ public final class StoreHost {
     this.gate = new StoreOpeningGate(environment, scope, title);
     opened
         .thenCompose(Node::outcome)
-        .whenComplete(
-            (closed, failure) ->
-                stoppedBy = Optional.ofNullable(failure).map(FailureInspector::reason));
+        .whenComplete((closed, failure) ->
+            stoppedBy = Optional.ofNullable(failure).map(FailureInspector::reason));
   }
 
   /** The name of a store's agreed value with this {@code purpose}, such as {@code options}. */
@@ -235,22 +234,21 @@ public final class StoreHost {
     BackgroundFailureLogger.watch(
         scope,
         "check the generation",
-        opened.thenCompose(
-            node -> {
-              if (node.generation() >= current) {
-                return CompletableFuture.allOf();
-              }
-              node.outcome()
-                  .completeExceptionally(
-                      new StorageException(
-                          "the directories "
-                              + spec.directories()
-                              + " belong to a store that was dropped; delete them, and start this"
-                              + " node again"));
-              // The store stays registered, so that probes and operators see the failure.
-              scope.close();
-              return node.shutdown();
-            }));
+        opened.thenCompose(node -> {
+          if (node.generation() >= current) {
+            return CompletableFuture.allOf();
+          }
+          node.outcome()
+              .completeExceptionally(
+                  new StorageException(
+                      "the directories "
+                          + spec.directories()
+                          + " belong to a store that was dropped; delete them, and start this"
+                          + " node again"));
+          // The store stays registered, so that probes and operators see the failure.
+          scope.close();
+          return node.shutdown();
+        }));
   }
 
   /** Closes {@code registration} when the store closes, before the earlier ones. */
@@ -300,20 +298,19 @@ public final class StoreHost {
             }
           });
     }
-    opening.whenComplete(
-        (node, failure) -> {
-          if (failure == null) {
-            onOpen.accept(node);
-            check.apply(node).whenComplete(this::openGate);
-            opened.complete(node);
-          } else {
-            Throwable cause = FailureInspector.cause(failure);
-            gate.refuse(
-                new RefusedException(
-                    "the store was not opened: " + FailureInspector.reason(cause), cause));
-            opened.completeExceptionally(cause);
-          }
-        });
+    opening.whenComplete((node, failure) -> {
+      if (failure == null) {
+        onOpen.accept(node);
+        check.apply(node).whenComplete(this::openGate);
+        opened.complete(node);
+      } else {
+        Throwable cause = FailureInspector.cause(failure);
+        gate.refuse(
+            new RefusedException(
+                "the store was not opened: " + FailureInspector.reason(cause), cause));
+        opened.completeExceptionally(cause);
+      }
+    });
   }
 
   private void openGate(Optional<String> objection, Throwable failure) {
@@ -346,11 +343,10 @@ public final class StoreHost {
         ComponentStatus.of(List.of(), new ComponentDetail.None())
             .with(HealthAspect.SERVING, opening);
     return (gate.isOpen() ? status.get() : CompletableFuture.completedFuture(unopened))
-        .exceptionallyCompose(
-            why ->
-                stoppedBy.isPresent()
-                    ? CompletableFuture.completedFuture(unopened)
-                    : CompletableFuture.failedFuture(why))
+        .exceptionallyCompose(why ->
+            stoppedBy.isPresent()
+                ? CompletableFuture.completedFuture(unopened)
+                : CompletableFuture.failedFuture(why))
         .thenApply(
             own -> Report.from(StatusReportCodec.encode(own.withBackup().withFailure(stoppedBy))));
   }
@@ -400,11 +396,10 @@ public final class StoreHost {
         environment,
         opened
             .thenApply(Node::outcome)
-            .exceptionally(
-                failure ->
-                    FailureInspector.cause(failure) instanceof OperationException
-                        ? CompletableFuture.completedFuture(null)
-                        : CompletableFuture.failedFuture(failure))
+            .exceptionally(failure ->
+                FailureInspector.cause(failure) instanceof OperationException
+                    ? CompletableFuture.completedFuture(null)
+                    : CompletableFuture.failedFuture(failure))
             .thenCompose(outcome -> outcome));
   }
 }

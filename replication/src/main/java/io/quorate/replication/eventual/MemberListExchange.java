@@ -176,16 +176,15 @@ final class MemberListExchange implements AutoCloseable {
         lastChange
             .thenCompose(earlier -> asked)
             .thenCompose(known -> syncBeforeLeaving(members))
-            .thenRun(
-                () -> {
-                  begins.run();
-                  Tag tag = clock.above(newest.tag().time(), clock.wallMillis());
-                  VersionedMemberList next =
-                      new VersionedMemberList(tag, List.copyOf(new TreeSet<>(members)));
-                  CompletableFuture<Void> here = adopt(next);
-                  FutureCombinators.pipe(
-                      ask(audience, List.of()).thenCombine(here, (all, own) -> next), told);
-                })
+            .thenRun(() -> {
+              begins.run();
+              Tag tag = clock.above(newest.tag().time(), clock.wallMillis());
+              VersionedMemberList next =
+                  new VersionedMemberList(tag, List.copyOf(new TreeSet<>(members)));
+              CompletableFuture<Void> here = adopt(next);
+              FutureCombinators.pipe(
+                  ask(audience, List.of()).thenCombine(here, (all, own) -> next), told);
+            })
             .handle((done, failure) -> failure == null || told.completeExceptionally(failure));
     return told;
   }
@@ -219,12 +218,11 @@ final class MemberListExchange implements AutoCloseable {
         audience,
         peer ->
             ask(peer)
-                .thenAccept(
-                    result -> {
-                      if (result instanceof Result.NotOpen && needed.contains(peer)) {
-                        throw new RefusedException("node " + peer + " has not opened this store");
-                      }
-                    }));
+                .thenAccept(result -> {
+                  if (result instanceof Result.NotOpen && needed.contains(peer)) {
+                    throw new RefusedException("node " + peer + " has not opened this store");
+                  }
+                }));
   }
 
   /** Sends this node's list to {@code peer}, and adopts the answer if it is newer. */
@@ -233,19 +231,18 @@ final class MemberListExchange implements AutoCloseable {
     long askedNanos = clock.monotonicNanos();
     return peers
         .ask(peer, statement())
-        .thenApply(
-            result -> {
-              if (result instanceof Result.Answered<Statement> its) {
-                if (told == newest) {
-                  departed.remove(peer);
-                }
-                take(
-                    peer,
-                    its.value(),
-                    millis -> clock.heard(peer, millis, clock.monotonicNanos() - askedNanos));
-              }
-              return result;
-            });
+        .thenApply(result -> {
+          if (result instanceof Result.Answered<Statement> its) {
+            if (told == newest) {
+              departed.remove(peer);
+            }
+            take(
+                peer,
+                its.value(),
+                millis -> clock.heard(peer, millis, clock.monotonicNanos() - askedNanos));
+          }
+          return result;
+        });
   }
 
   private void take(NodeId peer, Statement its, LongConsumer onWallMillis) {

@@ -82,13 +82,12 @@ abstract class MemberStore<K, V> implements Lifecycle {
   final CompletableFuture<Void> serve(Collection<NodeId> members, Operable operations) {
     return host.claim()
         .whenFree(() -> EventualNode.open(environment, members, options, kind))
-        .thenAccept(
-            opened -> {
-              host.begin(CompletableFuture.completedFuture(opened), this::opened, this::checkKeys);
-              standalone = true;
-              host.own(backupSource().offer(environment));
-              host.register(operations);
-            });
+        .thenAccept(opened -> {
+          host.begin(CompletableFuture.completedFuture(opened), this::opened, this::checkKeys);
+          standalone = true;
+          host.own(backupSource().offer(environment));
+          host.register(operations);
+        });
   }
 
   /** Completes once other nodes have all writes of this one. */
@@ -260,22 +259,20 @@ abstract class MemberStore<K, V> implements Lifecycle {
         .handle((synced, failure) -> failure == null)
         .thenCompose(isReady -> fetchFromAll(unread).thenApply(fetched -> isReady && fetched))
         .thenCompose(complete -> staleness().thenApply(peers -> complete || hasRecentPeer(peers)))
-        .thenApply(
-            current -> {
-              if (!current) {
-                throw new RefusedException("this node has not synced with any other member lately");
-              }
-              return scan();
-            });
+        .thenApply(current -> {
+          if (!current) {
+            throw new RefusedException("this node has not synced with any other member lately");
+          }
+          return scan();
+        });
   }
 
   private CompletableFuture<Boolean> fetchFromAll(Consumer<NodeId> unread) {
     return whenOpen(() -> node.fetchFromAll())
-        .thenApply(
-            failed -> {
-              failed.forEach(unread);
-              return failed.isEmpty();
-            });
+        .thenApply(failed -> {
+          failed.forEach(unread);
+          return failed.isEmpty();
+        });
   }
 
   private static boolean hasRecentPeer(Staleness staleness) {

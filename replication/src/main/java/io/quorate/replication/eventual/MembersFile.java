@@ -40,11 +40,10 @@ final class MembersFile {
   }
 
   CompletableFuture<Optional<VersionedMemberList>> read() {
-    return file.read(
-            in ->
-                StoreNodeListCodec.read(in).equals(given) || followsCluster()
-                    ? Optional.of(readListing(in))
-                    : Optional.<VersionedMemberList>empty())
+    return file.read(in ->
+            StoreNodeListCodec.read(in).equals(given) || followsCluster()
+                ? Optional.of(readListing(in))
+                : Optional.<VersionedMemberList>empty())
         .thenApply(found -> found.flatMap(listing -> listing));
   }
 

@@ -33,13 +33,12 @@ final class PerKeyTaskQueue {
 
   private void begin(Key key, Turn turn) {
     boolean[] ended = {false};
-    turn.begin(
-        () -> {
-          if (!ended[0]) {
-            ended[0] = true;
-            next(key);
-          }
-        });
+    turn.begin(() -> {
+      if (!ended[0]) {
+        ended[0] = true;
+        next(key);
+      }
+    });
   }
 
   private void next(Key key) {

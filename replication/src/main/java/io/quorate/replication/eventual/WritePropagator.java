@@ -118,11 +118,10 @@ final class WritePropagator implements Handler, AutoCloseable {
       send();
     } else if (!planned) {
       planned = true;
-      loop.execute(
-          () -> {
-            planned = false;
-            send();
-          });
+      loop.execute(() -> {
+        planned = false;
+        send();
+      });
     }
   }
 
@@ -222,12 +221,11 @@ final class WritePropagator implements Handler, AutoCloseable {
     staleness.record(clock.wallMillis() - cell.tag().millis());
     arrival
         .take(key, cell)
-        .whenComplete(
-            (sequence, failure) -> {
-              if (failure != null) {
-                log.debug("update not applied from={}", from, failure);
-              }
-            });
+        .whenComplete((sequence, failure) -> {
+          if (failure != null) {
+            log.debug("update not applied from={}", from, failure);
+          }
+        });
   }
 
   /** Sends the waiting cells, then stops. */

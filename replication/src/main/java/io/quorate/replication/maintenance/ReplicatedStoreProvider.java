@@ -59,17 +59,15 @@ public final class ReplicatedStoreProvider implements StoreProvider {
       return CompletableFuture.completedFuture(Optional.empty());
     }
     return SharedOptions.read(cluster, optionsName(id, spec), spec)
-        .thenCompose(
-            shared -> {
-              Entry entry = new Entry(cluster, name, spec, shared);
-              return switch (kind) {
-                case "quorum" -> prepareQuorum(entry);
-                case "eventual" ->
-                    CompletableFuture.completedFuture(Optional.of(() -> openEventual(entry)));
-                default ->
-                    CompletableFuture.completedFuture(Optional.of(() -> openCheckpoints(entry)));
-              };
-            });
+        .thenCompose(shared -> {
+          Entry entry = new Entry(cluster, name, spec, shared);
+          return switch (kind) {
+            case "quorum" -> prepareQuorum(entry);
+            case "eventual" ->
+                CompletableFuture.completedFuture(Optional.of(() -> openEventual(entry)));
+            default -> CompletableFuture.completedFuture(Optional.of(() -> openCheckpoints(entry)));
+          };
+        });
   }
 
   /** A store without a name has values without a suffix. */
@@ -121,15 +119,12 @@ public final class ReplicatedStoreProvider implements StoreProvider {
         .cluster
         .agreed(StoreHost.valueName("quorum", entry.name, "placement"))
         .read()
-        .thenApply(
-            placement ->
-                Optional.of(entry)
-                    .filter(
-                        any ->
-                            placement.isPresent()
-                                || entry.shared.get(SharedOptions.RESTORED, 0) == 1)
-                    .filter(any -> entry.shared.get("ownRegister", 0) == 0)
-                    .map(any -> () -> openQuorum(entry)));
+        .thenApply(placement ->
+            Optional.of(entry)
+                .filter(any ->
+                    placement.isPresent() || entry.shared.get(SharedOptions.RESTORED, 0) == 1)
+                .filter(any -> entry.shared.get("ownRegister", 0) == 0)
+                .map(any -> () -> openQuorum(entry)));
   }
 
   private static LocalOptions filesIn(String directory) {
@@ -179,11 +174,10 @@ public final class ReplicatedStoreProvider implements StoreProvider {
     return !spec.directories().isEmpty()
         && spec.directories().stream()
             .filter(storage::exists)
-            .allMatch(
-                path ->
-                    id.kind().equals("checkpoints")
-                        ? storage.list(path).isEmpty()
-                        : hasNoCells(storage, path));
+            .allMatch(path ->
+                id.kind().equals("checkpoints")
+                    ? storage.list(path).isEmpty()
+                    : hasNoCells(storage, path));
   }
 
   /** The log of a store that was never written consists of zeros. */

@@ -106,11 +106,10 @@ final class AntiEntropyRunner {
         earlier == null
             ? compareNow(peer, mutual)
             : earlier.thenCompose(its -> compareNow(peer, mutual));
-    compared.whenComplete(
-        (result, failure) -> {
-          lastComparisons.remove(peer, ended);
-          ended.complete(null);
-        });
+    compared.whenComplete((result, failure) -> {
+      lastComparisons.remove(peer, ended);
+      ended.complete(null);
+    });
     return compared;
   }
 
@@ -122,31 +121,28 @@ final class AntiEntropyRunner {
     exchanges.increment();
     return firstContact
         .apply(peer)
-        .thenCompose(
-            known -> {
-              requireComparable();
-              return differing(peer);
-            })
-        .thenCompose(
-            its -> {
-              RepairExchangeGroup all = new RepairExchangeGroup(tools, peer, pace(), false);
-              return (mutual ? all : all.pushingIfPossible()).run(its.differing(), its.standing());
-            })
-        .whenComplete(
-            (result, failure) -> {
-              if (failure != null) {
-                failures.increment();
-                log.debug("repair failed peer={}", peer, failure);
-              } else {
-                countBytes(result);
-                comparedAtNanos.put(peer, startNanos);
-                if (mutual && table.topology().epoch() == epoch) {
-                  purge.synced(peer, through);
-                  catchUp.heard(peer, result.peer());
-                  onCompared.accept(peer, result.peer());
-                }
-              }
-            });
+        .thenCompose(known -> {
+          requireComparable();
+          return differing(peer);
+        })
+        .thenCompose(its -> {
+          RepairExchangeGroup all = new RepairExchangeGroup(tools, peer, pace(), false);
+          return (mutual ? all : all.pushingIfPossible()).run(its.differing(), its.standing());
+        })
+        .whenComplete((result, failure) -> {
+          if (failure != null) {
+            failures.increment();
+            log.debug("repair failed peer={}", peer, failure);
+          } else {
+            countBytes(result);
+            comparedAtNanos.put(peer, startNanos);
+            if (mutual && table.topology().epoch() == epoch) {
+              purge.synced(peer, through);
+              catchUp.heard(peer, result.peer());
+              onCompared.accept(peer, result.peer());
+            }
+          }
+        });
   }
 
   /** The sets whose keys may differ: one tree alone is compared as cheaply as its root. */

@@ -172,15 +172,14 @@ public final class DirectoryGenerationFile {
     ByteWriter content = encode();
     long own = own();
     return disk.apply(() -> ChecksummedFile.write(storage, path, content))
-        .handle(
-            (written, failure) -> {
-              hasWriteFailed = failure != null;
-              if (hasWriteFailed) {
-                log.warn("generations of directories not stored path={}", path, failure);
-              } else {
-                stored = own;
-              }
-              return null;
-            });
+        .handle((written, failure) -> {
+          hasWriteFailed = failure != null;
+          if (hasWriteFailed) {
+            log.warn("generations of directories not stored path={}", path, failure);
+          } else {
+            stored = own;
+          }
+          return null;
+        });
   }
 }

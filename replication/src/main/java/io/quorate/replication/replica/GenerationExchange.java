@@ -103,12 +103,11 @@ final class GenerationExchange implements AutoCloseable {
    */
   CompletableFuture<Void> outdateCopiesOf(NodeId peer) {
     return ask(peer, false)
-        .thenAccept(
-            knowsLater -> {
-              if (knowsLater) {
-                throw new RefusedException("the disk of this node is an old copy");
-              }
-            });
+        .thenAccept(knowsLater -> {
+          if (knowsLater) {
+            throw new RefusedException("the disk of this node is an old copy");
+          }
+        });
   }
 
   private long statedTo(NodeId peer) {
@@ -120,16 +119,15 @@ final class GenerationExchange implements AutoCloseable {
     long first = generations.first();
     return peers
         .ask(peer, statedTo(peer))
-        .thenCompose(
-            result -> {
-              if (!(result instanceof Result.NotOpen)) {
-                return answered(peer, first, result.orThrow());
-              } else if (!hasOpened) {
-                return probe.apply(peer).thenCompose(open -> ask(peer, true));
-              }
-              settled.add(peer);
-              return CompletableFuture.completedFuture(false);
-            });
+        .thenCompose(result -> {
+          if (!(result instanceof Result.NotOpen)) {
+            return answered(peer, first, result.orThrow());
+          } else if (!hasOpened) {
+            return probe.apply(peer).thenCompose(open -> ask(peer, true));
+          }
+          settled.add(peer);
+          return CompletableFuture.completedFuture(false);
+        });
   }
 
   private CompletableFuture<Boolean> answered(NodeId peer, long first, Answer answer) {
@@ -142,14 +140,13 @@ final class GenerationExchange implements AutoCloseable {
     }
     return generations
         .record(peer, answer.own())
-        .thenCompose(
-            recorded -> {
-              if (first != generations.first()) {
-                return ask(peer, false);
-              }
-              settled.add(peer);
-              return CompletableFuture.completedFuture(false);
-            });
+        .thenCompose(recorded -> {
+          if (first != generations.first()) {
+            return ask(peer, false);
+          }
+          settled.add(peer);
+          return CompletableFuture.completedFuture(false);
+        });
   }
 
   /** Makes this directory the latest one of the node. Completes on the loop, and never fails. */

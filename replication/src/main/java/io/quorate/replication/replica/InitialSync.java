@@ -149,24 +149,22 @@ public final class InitialSync {
     peer.askedNanos = nowNanos();
     repair
         .contact(id)
-        .thenCompose(
-            contact -> {
-              peer.contact(contact, nowNanos());
-              return contact == Repair.Contact.COMPARABLE
-                  ? compare(id, peer).thenApply(left -> left == 0 || ++peer.attempts == ATTEMPTS)
-                  : CompletableFuture.completedFuture(false);
-            })
-        .whenComplete(
-            (done, failure) -> {
-              peer.asking = false;
-              peer.heardNanos = peer.askedNanos;
-              if (failure != null) {
-                peer.problem = String.valueOf(FailureInspector.cause(failure).getMessage());
-              } else if (done) {
-                peer.synced = true;
-                scope.execute(this::tellIfSynced);
-              }
-            });
+        .thenCompose(contact -> {
+          peer.contact(contact, nowNanos());
+          return contact == Repair.Contact.COMPARABLE
+              ? compare(id, peer).thenApply(left -> left == 0 || ++peer.attempts == ATTEMPTS)
+              : CompletableFuture.completedFuture(false);
+        })
+        .whenComplete((done, failure) -> {
+          peer.asking = false;
+          peer.heardNanos = peer.askedNanos;
+          if (failure != null) {
+            peer.problem = String.valueOf(FailureInspector.cause(failure).getMessage());
+          } else if (done) {
+            peer.synced = true;
+            scope.execute(this::tellIfSynced);
+          }
+        });
   }
 
   /** A member with a full disk fails a mutual comparison, but can still give its data. */

@@ -47,9 +47,8 @@ final class MerkleLeafKeyLister {
   CompletableFuture<List<Stored>> shared(int from, int to) {
     Topology now = topology.get();
     return all(from, to)
-        .thenApply(
-            all ->
-                all.stream().filter(its -> now.setOf(its.key().bytes()).contains(self)).toList());
+        .thenApply(all ->
+            all.stream().filter(its -> now.setOf(its.key().bytes()).contains(self)).toList());
   }
 
   /** The keys of {@code leaves} that are shared by {@code set}. */
@@ -71,11 +70,10 @@ final class MerkleLeafKeyLister {
     int end = rangeEnd(leaves, begin);
     CompletableFuture<List<Stored>> listed = all(begin, end);
     readsDisk = !listed.isDone();
-    return listed.thenCompose(
-        all -> {
-          all.stream().filter(its -> isWanted.test(its.key())).forEach(found::add);
-          return collect(leaves, end, isWanted, found);
-        });
+    return listed.thenCompose(all -> {
+      all.stream().filter(its -> isWanted.test(its.key())).forEach(found::add);
+      return collect(leaves, end, isWanted, found);
+    });
   }
 
   /** The end of the leaves that one listing covers. On disk, a listing spans small gaps. */

@@ -92,14 +92,13 @@ final class MerkleRootExchange implements AutoCloseable {
     long epoch = table.topology().epoch();
     return peers
         .ask(peer, new RepairMessage.Groups(new RepairMessage.Scope(epoch, List.of())))
-        .thenApply(
-            result -> {
-              if (result.orThrow() instanceof RepairMessage.SharedRoots its
-                  && table.topology().epoch() == epoch) {
-                return new Comparison(its.standing(), differing(peer, its.roots()));
-              }
-              throw new RefusedException("peer " + peer + " is of another epoch");
-            });
+        .thenApply(result -> {
+          if (result.orThrow() instanceof RepairMessage.SharedRoots its
+              && table.topology().epoch() == epoch) {
+            return new Comparison(its.standing(), differing(peer, its.roots()));
+          }
+          throw new RefusedException("peer " + peer + " is of another epoch");
+        });
   }
 
   private List<List<NodeId>> differing(NodeId peer, List<RepairMessage.SetRoot> theirs) {

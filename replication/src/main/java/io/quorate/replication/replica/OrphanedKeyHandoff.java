@@ -81,11 +81,8 @@ final class OrphanedKeyHandoff implements AutoCloseable {
     return table
         .keys()
         .forEachFound(List.of(key), found -> isTooOld[0] = table.isTooOld(key, cell.tag()))
-        .thenCompose(
-            found ->
-                isTooOld[0]
-                    ? CompletableFuture.completedFuture(0L)
-                    : replica.arrival.take(key, cell));
+        .thenCompose(found ->
+            isTooOld[0] ? CompletableFuture.completedFuture(0L) : replica.arrival.take(key, cell));
   }
 
   /**
@@ -109,12 +106,11 @@ final class OrphanedKeyHandoff implements AutoCloseable {
             .filter(set -> !othersIn(set).isEmpty())
             .toList())
         .thenCompose(this::explain)
-        .thenAccept(
-            reason -> {
-              if (reason.isPresent()) {
-                throw new RefusedException(reason.get());
-              }
-            });
+        .thenAccept(reason -> {
+          if (reason.isPresent()) {
+            throw new RefusedException(reason.get());
+          }
+        });
   }
 
   /** The reason why {@code replicas} lack this service; empty if there are no such replicas. */
@@ -128,19 +124,15 @@ final class OrphanedKeyHandoff implements AutoCloseable {
     return replica
         .channel
         .request(peer, new byte[0], PROBE_TIMEOUT)
-        .handle(
-            (answer, failure) -> {
-              Result<?> result =
-                  failure == null ? new Result.Answered<>(answer) : Result.ofFailure(failure);
-              if (result instanceof Result.Unreachable<?> unreachable) {
-                return "replica "
-                    + peer
-                    + " does not answer: "
-                    + unreachable.failure().getMessage();
-              }
-              // A replica has both services, unless it is opening or closing the store.
-              return "replica " + peer + " has not opened the store";
-            });
+        .handle((answer, failure) -> {
+          Result<?> result =
+              failure == null ? new Result.Answered<>(answer) : Result.ofFailure(failure);
+          if (result instanceof Result.Unreachable<?> unreachable) {
+            return "replica " + peer + " does not answer: " + unreachable.failure().getMessage();
+          }
+          // A replica has both services, unless it is opening or closing the store.
+          return "replica " + peer + " has not opened the store";
+        });
   }
 
   private List<NodeId> othersIn(List<NodeId> set) {
@@ -155,20 +147,19 @@ final class OrphanedKeyHandoff implements AutoCloseable {
         sets.stream().flatMap(set -> othersIn(set).stream()).distinct().sorted().toList()) {
       all = all.thenComposeAsync(done -> giveTo(owner, left, failures), replica.loop);
     }
-    return all.thenCompose(
-        done -> {
-          if (!left.isEmpty() && left.size() < sets.size()) {
-            // One refused set fails all sets of that owner. Another owner may have taken it since.
-            return give(left);
-          }
-          left.forEach(set -> requireOlder(othersIn(set), failures));
-          return CompletableFuture.completedFuture(
-              left.stream()
-                  .flatMap(set -> othersIn(set).stream())
-                  .filter(owner -> lacksService(failures.get(owner)))
-                  .distinct()
-                  .toList());
-        });
+    return all.thenCompose(done -> {
+      if (!left.isEmpty() && left.size() < sets.size()) {
+        // One refused set fails all sets of that owner. Another owner may have taken it since.
+        return give(left);
+      }
+      left.forEach(set -> requireOlder(othersIn(set), failures));
+      return CompletableFuture.completedFuture(
+          left.stream()
+              .flatMap(set -> othersIn(set).stream())
+              .filter(owner -> lacksService(failures.get(owner)))
+              .distinct()
+              .toList());
+    });
   }
 
   private CompletableFuture<Void> giveTo(
@@ -177,15 +168,14 @@ final class OrphanedKeyHandoff implements AutoCloseable {
     return new RepairExchangeGroup(tools, owner, pace, false)
         .onlyOffering()
         .run(its, new RepairMessage.Standing(false, true, 0))
-        .handle(
-            (result, failure) -> {
-              if (failure == null) {
-                left.removeIf(set -> set.contains(owner));
-              } else {
-                failures.put(owner, FailureInspector.cause(failure));
-              }
-              return null;
-            });
+        .handle((result, failure) -> {
+          if (failure == null) {
+            left.removeIf(set -> set.contains(owner));
+          } else {
+            failures.put(owner, FailureInspector.cause(failure));
+          }
+          return null;
+        });
   }
 
   private static boolean lacksService(Throwable failure) {

@@ -53,14 +53,13 @@ record PendingWriteGuard(CellTable table, EventLoop loop, Repair.DiskRecord disk
 
   private void readPending(Key key, CompletableFuture<Optional<Cell>> cell) {
     disk.retireActor()
-        .whenComplete(
-            (retired, failure) -> {
-              if (failure == null) {
-                FutureCombinators.pipe(table.store().read(key), cell);
-              } else {
-                log.debug("actor not retired, repair waits for the disk", failure);
-              }
-            });
+        .whenComplete((retired, failure) -> {
+          if (failure == null) {
+            FutureCombinators.pipe(table.store().read(key), cell);
+          } else {
+            log.debug("actor not retired, repair waits for the disk", failure);
+          }
+        });
   }
 
   private void ifStuck(CompletableFuture<?> wait, Runnable action) {

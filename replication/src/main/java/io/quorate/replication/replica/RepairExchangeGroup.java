@@ -147,17 +147,15 @@ final class RepairExchangeGroup {
       running++;
       new RepairExchange(this, sets.poll(), isOldCopy)
           .run()
-          .thenAccept(
-              its -> {
-                running--;
-                sum = sum.plus(its);
-                beginMore();
-              })
-          .exceptionally(
-              failure -> {
-                fail(failure);
-                return null;
-              });
+          .thenAccept(its -> {
+            running--;
+            sum = sum.plus(its);
+            beginMore();
+          })
+          .exceptionally(failure -> {
+            fail(failure);
+            return null;
+          });
     }
     if (sets.isEmpty() && running == 0) {
       result.complete(sum);

@@ -30,20 +30,18 @@ public final class ReplicaFileOpener {
         (store, identity) ->
             CellTable.over(store, loop, identity.clock(), topology, options.onDisk())
                 .thenCompose(table -> node.apply(identity, table))
-                .whenComplete(
-                    (opened, failure) -> {
-                      if (failure != null) {
-                        identity.close();
-                      }
-                    });
+                .whenComplete((opened, failure) -> {
+                  if (failure != null) {
+                    identity.close();
+                  }
+                });
     return ClosingStoreTracker.of(environment)
         .ended(loop)
         .thenCompose(ended -> LocalStore.open(environment, loop, options))
-        .thenCompose(
-            store ->
-                FutureCombinators.endingOnFailure(
-                    Identity.begin(environment, loop, options, StoreCallRunner.millisOf(maxDrift))
-                        .thenCompose(identity -> withTable.apply(store, identity)),
-                    store::shutdown));
+        .thenCompose(store ->
+            FutureCombinators.endingOnFailure(
+                Identity.begin(environment, loop, options, StoreCallRunner.millisOf(maxDrift))
+                    .thenCompose(identity -> withTable.apply(store, identity)),
+                store::shutdown));
   }
 }

@@ -48,20 +48,18 @@ public final class ReplicaPageReader implements KeyPageSource {
     return table
         .keys()
         .shared(from, end)
-        .thenCompose(
-            listed -> {
-              CompletableFuture<KeyScanPage> result = new CompletableFuture<>();
-              if (withValues) {
-                read(listed.stream().map(Stored::key).toList(), 0, page, result);
-              } else {
-                listed.forEach(
-                    held ->
-                        page.found().add(new KeyScanPage.Found(held.key(), withoutValue(held))));
-                // Completes in a separate turn of the loop, so that other tasks can run.
-                loop.execute(() -> result.complete(page));
-              }
-              return result;
-            });
+        .thenCompose(listed -> {
+          CompletableFuture<KeyScanPage> result = new CompletableFuture<>();
+          if (withValues) {
+            read(listed.stream().map(Stored::key).toList(), 0, page, result);
+          } else {
+            listed.forEach(
+                held -> page.found().add(new KeyScanPage.Found(held.key(), withoutValue(held))));
+            // Completes in a separate turn of the loop, so that other tasks can run.
+            loop.execute(() -> result.complete(page));
+          }
+          return result;
+        });
   }
 
   /** The metadata of a cell, without its value. */
@@ -80,15 +78,14 @@ public final class ReplicaPageReader implements KeyPageSource {
       if (!cell.isDone() || cell.isCompletedExceptionally()) {
         int after = i + 1;
         limitWait(cell, result);
-        cell.whenComplete(
-            (its, failure) -> {
-              if (failure == null) {
-                its.ifPresent(held -> page.found().add(new KeyScanPage.Found(key, held)));
-              } else {
-                page.unreadable().put(key, FailureInspector.cause(failure).getMessage());
-              }
-              read(keys, after, page, result);
-            });
+        cell.whenComplete((its, failure) -> {
+          if (failure == null) {
+            its.ifPresent(held -> page.found().add(new KeyScanPage.Found(key, held)));
+          } else {
+            page.unreadable().put(key, FailureInspector.cause(failure).getMessage());
+          }
+          read(keys, after, page, result);
+        });
         return;
       }
       cell.join().ifPresent(held -> page.found().add(new KeyScanPage.Found(key, held)));

@@ -104,15 +104,14 @@ final class TombstonePurge implements AutoCloseable {
     confirmedNanos.put(peer, clock.monotonicNanos());
     outdateCopies
         .apply(peer)
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                confirmedNanos.remove(peer);
-                log.debug("sync not confirmed yet peer={}", peer, failure);
-              } else if (topology == topologies) {
-                syncedThrough.put(peer, sequence);
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null) {
+            confirmedNanos.remove(peer);
+            log.debug("sync not confirmed yet peer={}", peer, failure);
+          } else if (topology == topologies) {
+            syncedThrough.put(peer, sequence);
+          }
+        });
   }
 
   /** Records that a comparison with {@code peer} has failed. */
@@ -167,15 +166,14 @@ final class TombstonePurge implements AutoCloseable {
     }
     table
         .forgetDead(this::heldByAll, options.minDeadMillis())
-        .whenComplete(
-            (examined, failure) -> {
-              examining = failure == null && examined > 0;
-              if (failure != null) {
-                log.debug("tombstones not purged yet service={}", options.service(), failure);
-              } else if (examined > 0) {
-                loop.execute(() -> examine(keys - examined));
-              }
-            });
+        .whenComplete((examined, failure) -> {
+          examining = failure == null && examined > 0;
+          if (failure != null) {
+            log.debug("tombstones not purged yet service={}", options.service(), failure);
+          } else if (examined > 0) {
+            loop.execute(() -> examine(keys - examined));
+          }
+        });
   }
 
   private long heldByAll(List<NodeId> set) {

@@ -137,23 +137,22 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
   private CompletableFuture<?> deleteAll(
       Predicate<KeyScanPage.Found> selected, Predicate<Key> isRecent) {
     return scan(true)
-        .thenCompose(
-            scan ->
-                scan.forEachPage(
-                    executor,
-                    page ->
-                        AsyncStepLoops.each(
-                            executor,
-                            AsyncStepLoops.batches(
-                                scan.present(page).stream()
-                                    .filter(selected)
-                                    .map(KeyScanPage.Found::key)
-                                    .toList(),
-                                ITEMS_AT_ONCE),
-                            batch ->
-                                FutureCombinators.each(
-                                    batch,
-                                    key -> delete(keys.decode(key.bytes()), isRecent.test(key))))))
+        .thenCompose(scan ->
+            scan.forEachPage(
+                executor,
+                page ->
+                    AsyncStepLoops.each(
+                        executor,
+                        AsyncStepLoops.batches(
+                            scan.present(page).stream()
+                                .filter(selected)
+                                .map(KeyScanPage.Found::key)
+                                .toList(),
+                            ITEMS_AT_ONCE),
+                        batch ->
+                            FutureCombinators.each(
+                                batch,
+                                key -> delete(keys.decode(key.bytes()), isRecent.test(key))))))
         .thenCompose(deleted -> scan(true));
   }
 
@@ -188,9 +187,8 @@ public abstract class KeyRecovery<K, V> implements Recoverable {
 
     private CompletableFuture<Long> writeAndDelete(InputStream in) {
       return scan.restore(in, this::write)
-          .thenCompose(
-              count ->
-                  deleteAll(this::isObsolete, recent::containsKey).thenApply(deleted -> count));
+          .thenCompose(count ->
+              deleteAll(this::isObsolete, recent::containsKey).thenApply(deleted -> count));
     }
 
     private CompletableFuture<Void> noteRecent(KeyScanPage page) {

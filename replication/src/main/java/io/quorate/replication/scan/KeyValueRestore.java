@@ -56,11 +56,10 @@ public final class KeyValueRestore {
     CompletableFuture<Batch> restored =
         calls
             .aside(StoreCallRunner.NO_LIMIT, "the stream", () -> read(reader))
-            .thenCompose(
-                batch -> {
-                  calls.takesEffect(result);
-                  return write(batch).thenApply(written -> batch);
-                });
+            .thenCompose(batch -> {
+              calls.takesEffect(result);
+              return write(batch).thenApply(written -> batch);
+            });
     FutureCombinators.onOutcome(
         restored,
         result,

@@ -170,10 +170,9 @@ public final class KeyValueScan {
     return calls
         .<Registration>begin(
             StoreCallRunner.NO_LIMIT, result -> result.complete(clock.keepAbove(time)))
-        .thenCompose(
-            bound ->
-                FutureCombinators.begun(writes)
-                    .whenComplete((done, failure) -> calls.execute(bound::close)));
+        .thenCompose(bound ->
+            FutureCombinators.begun(writes)
+                .whenComplete((done, failure) -> calls.execute(bound::close)));
   }
 
   /** Writes a backup to the scanned store. */
@@ -204,14 +203,12 @@ public final class KeyValueScan {
             calls
                 .<KeyScanPage>begin(
                     StoreCallRunner.NO_LIMIT, result -> next(leaf, false, result, result::complete))
-                .thenCompose(
-                    page ->
-                        visitor
-                            .apply(page)
-                            .thenApply(
-                                done ->
-                                    Optional.of(page.nextLeaf())
-                                        .filter(next -> next < MerkleTree.LEAVES))));
+                .thenCompose(page ->
+                    visitor
+                        .apply(page)
+                        .thenApply(done ->
+                            Optional.of(page.nextLeaf())
+                                .filter(next -> next < MerkleTree.LEAVES))));
   }
 
   /** Counts the keys that have a value. */

@@ -95,11 +95,8 @@ public final class ResumableBackup {
 
   private CompletableFuture<KeyScanPage> page(int from) {
     long beganNanos = scope.nowNanos();
-    return persist(
-            current ->
-                current
-                    .pageWithValues(from)
-                    .thenApplyAsync(page -> readable(page, beganNanos), scope))
+    return persist(current ->
+            current.pageWithValues(from).thenApplyAsync(page -> readable(page, beganNanos), scope))
         .whenCompleteAsync(
             (page, failure) -> {
               if (failure == null) {
@@ -141,16 +138,15 @@ public final class ResumableBackup {
             .orElseGet(() -> instance.scans.apply(unread));
     // A scan that has failed may have dropped keys of its page.
     scan = Optional.empty();
-    return begun.thenCompose(
-        current ->
-            step.apply(current)
-                .thenApplyAsync(
-                    result -> {
-                      source = instance;
-                      scan = Optional.of(current);
-                      return result;
-                    },
-                    scope));
+    return begun.thenCompose(current ->
+        step.apply(current)
+            .thenApplyAsync(
+                result -> {
+                  source = instance;
+                  scan = Optional.of(current);
+                  return result;
+                },
+                scope));
   }
 
   private Optional<Source> openSource() {

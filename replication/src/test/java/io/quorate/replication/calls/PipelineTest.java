@@ -84,14 +84,12 @@ class PipelineTest {
     List<Boolean> writable = new ArrayList<>();
 
     for (int i = 0; i < 20; i++) {
-      loop.execute(
-          () ->
-              pipeline.inTurn(
-                  () -> {
-                    sendPiece();
-                    writable.add(channel.isWritable(receiver.self()));
-                    return CompletableFuture.completedFuture(null);
-                  }));
+      loop.execute(() ->
+          pipeline.inTurn(() -> {
+            sendPiece();
+            writable.add(channel.isWritable(receiver.self()));
+            return CompletableFuture.completedFuture(null);
+          }));
     }
     sim.run(Duration.ofSeconds(5));
 

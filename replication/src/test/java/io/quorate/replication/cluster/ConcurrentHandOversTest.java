@@ -47,10 +47,9 @@ class ConcurrentHandOversTest {
   private void open(NodeId node, Consumer<DecommissionProtocol> use) {
     Environment environment = simulation.environment(node);
     EventLoop loop = environment.eventLoop("store");
-    loop.execute(
-        () ->
-            use.accept(
-                new DecommissionProtocol(
-                    environment, "store", loop, nodes -> CompletableFuture.allOf())));
+    loop.execute(() ->
+        use.accept(
+            new DecommissionProtocol(
+                environment, "store", loop, nodes -> CompletableFuture.allOf())));
   }
 }

@@ -26,17 +26,16 @@ public final class DiskCopy {
   public void putBack(Environment environment) {
     Storage storage = environment.storage();
     disk.paths().forEach(storage::delete);
-    files.forEach(
-        (path, bytes) -> {
-          int slash = path.lastIndexOf('/');
-          if (slash > 0) {
-            storage.createDirectories(path.substring(0, slash));
-          }
-          try (StorageFile file = storage.create(path)) {
-            file.write(0, ByteBuffer.wrap(bytes));
-            file.force(true);
-          }
-          storage.syncDirectory(slash > 0 ? path.substring(0, slash) : "");
-        });
+    files.forEach((path, bytes) -> {
+      int slash = path.lastIndexOf('/');
+      if (slash > 0) {
+        storage.createDirectories(path.substring(0, slash));
+      }
+      try (StorageFile file = storage.create(path)) {
+        file.write(0, ByteBuffer.wrap(bytes));
+        file.force(true);
+      }
+      storage.syncDirectory(slash > 0 ? path.substring(0, slash) : "");
+    });
   }
 }

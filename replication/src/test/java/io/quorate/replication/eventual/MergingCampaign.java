@@ -154,22 +154,21 @@ public final class MergingCampaign {
     unknown[key]++;
     store
         .update("k" + key, (count, actor) -> whim(count.add(actor, 1)))
-        .whenComplete(
-            (count, failure) -> {
-              Throwable cause = failure == null ? null : FailureInspector.cause(failure);
-              if (cause == null) {
-                unknown[key]--;
-                acknowledged[key]++;
-              } else if (cause instanceof OperationException operation) {
-                unknown[key] -= operation.mayHaveTakenEffect() ? 0 : 1;
-              } else if (cause instanceof Whim
-                  || cause instanceof StackOverflowError
-                  || cause instanceof NullPointerException) {
-                unknown[key]--;
-              } else if (broken == null) {
-                broken = new AssertionError("a change failed in another way", cause);
-              }
-            });
+        .whenComplete((count, failure) -> {
+          Throwable cause = failure == null ? null : FailureInspector.cause(failure);
+          if (cause == null) {
+            unknown[key]--;
+            acknowledged[key]++;
+          } else if (cause instanceof OperationException operation) {
+            unknown[key] -= operation.mayHaveTakenEffect() ? 0 : 1;
+          } else if (cause instanceof Whim
+              || cause instanceof StackOverflowError
+              || cause instanceof NullPointerException) {
+            unknown[key]--;
+          } else if (broken == null) {
+            broken = new AssertionError("a change failed in another way", cause);
+          }
+        });
   }
 
   private void harm(long endNanos) {

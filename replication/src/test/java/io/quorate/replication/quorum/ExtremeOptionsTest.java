@@ -114,11 +114,10 @@ class ExtremeOptionsTest {
   @Test
   void what_is_no_backup_is_refused_without_an_effect() {
     for (byte[] junk : List.of(new byte[0], new byte[100])) {
-      assertThatThrownBy(
-              () ->
-                  quorum(QuorumOptions.in("q" + junk.length).withName("q" + junk.length))
-                      .restore(new ByteArrayInputStream(junk))
-                      .get(60, TimeUnit.SECONDS))
+      assertThatThrownBy(() ->
+              quorum(QuorumOptions.in("q" + junk.length).withName("q" + junk.length))
+                  .restore(new ByteArrayInputStream(junk))
+                  .get(60, TimeUnit.SECONDS))
           .hasCauseInstanceOf(RefusedException.class);
     }
   }

@@ -98,13 +98,12 @@ class GrowingPlacementTest {
       put(cluster, 20, "v");
       cluster.run(3_000);
       Map<String, Integer> arrivals = new TreeMap<>();
-      cluster.simulation.trace(
-          line -> {
-            String[] words = line.split(" ", 5);
-            if (words[2].equals("NETWORK")) {
-              arrivals.merge(words[3], 1, Integer::sum);
-            }
-          });
+      cluster.simulation.trace(line -> {
+        String[] words = line.split(" ", 5);
+        if (words[2].equals("NETWORK")) {
+          arrivals.merge(words[3], 1, Integer::sum);
+        }
+      });
 
       cluster.change(0, PlacementChange.add(cluster.ids.get(30)));
 

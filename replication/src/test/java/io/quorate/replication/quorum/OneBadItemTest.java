@@ -109,10 +109,9 @@ class OneBadItemTest {
           .hasMessageContaining("boss")
           .hasMessageContaining("unknown plan VIP");
       List<String> told = new ArrayList<>();
-      assertThatThrownBy(
-              () ->
-                  simulation.await(
-                      store.forEach((key, found) -> told.add(key + found.value().get())), PATIENCE))
+      assertThatThrownBy(() ->
+              simulation.await(
+                  store.forEach((key, found) -> told.add(key + found.value().get())), PATIENCE))
           .hasCauseInstanceOf(RefusedException.class)
           .hasMessageContaining("boss");
       assertThat(told).containsExactly("userFREE");

@@ -87,11 +87,10 @@ class StatedZonesTest {
     Placement next = sim.await(store(0).change(PlacementChange.to(slots(ids))), LIMIT).current();
 
     assertThat(next.sets())
-        .allSatisfy(
-            set ->
-                assertThat(set)
-                    .extracting(id -> id.value().substring(0, 2))
-                    .containsExactly("ap", "eu", "us"));
+        .allSatisfy(set ->
+            assertThat(set)
+                .extracting(id -> id.value().substring(0, 2))
+                .containsExactly("ap", "eu", "us"));
   }
 
   @Test

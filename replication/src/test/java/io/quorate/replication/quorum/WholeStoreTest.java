@@ -135,16 +135,14 @@ class WholeStoreTest {
     try (QuorumCluster cluster = new QuorumCluster(3, 3).ready()) {
       await(cluster, cluster.store(0).putAll(entries(100)));
 
-      assertThatThrownBy(
-              () ->
-                  await(
-                      cluster,
-                      cluster
-                          .store(0)
-                          .forEach(
-                              (key, its) -> {
-                                throw new IllegalStateException("full of it");
-                              })))
+      assertThatThrownBy(() ->
+              await(
+                  cluster,
+                  cluster
+                      .store(0)
+                      .forEach((key, its) -> {
+                        throw new IllegalStateException("full of it");
+                      })))
           .hasCauseInstanceOf(IllegalStateException.class)
           .hasMessageContaining("full of it");
       assertThat(await(cluster, cluster.store(0).count())).isEqualTo(100);
@@ -264,13 +262,10 @@ class WholeStoreTest {
           .isBetween(Duration.ofMinutes(50), Duration.ofMinutes(61));
 
       for (int cut : new int[] {0, 3, 100, bytes.length - 1}) {
-        assertThatThrownBy(
-                () ->
-                    await(
-                        other,
-                        other
-                            .store(0)
-                            .restore(new ByteArrayInputStream(Arrays.copyOf(bytes, cut)))))
+        assertThatThrownBy(() ->
+                await(
+                    other,
+                    other.store(0).restore(new ByteArrayInputStream(Arrays.copyOf(bytes, cut)))))
             .hasCauseInstanceOf(OperationException.class)
             .hasMessageContaining("ends early");
       }

@@ -24,11 +24,10 @@ class CellReadAheadTest {
     Cell cell = Cell.value(new Tag(5, NodeId.of("a"), 1), 0, new byte[valueBytes]);
     List<Key> begun = new ArrayList<>();
     CellReadAhead first =
-        new CellReadAhead(
-            key -> {
-              begun.add(key);
-              return CompletableFuture.completedFuture(Optional.of(cell));
-            });
+        new CellReadAhead(key -> {
+          begun.add(key);
+          return CompletableFuture.completedFuture(Optional.of(cell));
+        });
     KEYS.forEach(key -> first.read(key, List.of()));
     begun.clear();
 

@@ -89,10 +89,8 @@ class ZonesTest {
     RingOptions ring = RingOptions.defaults().withReplicas(3);
     register.form(Placement.of(ConsistentHashRing.of(members, ring)));
     var nodes =
-        start(
-            node ->
-                QuorumStore.open(
-                    node, register, Codec.STRING, Codec.STRING, QuorumOptions.in("data")));
+        start(node ->
+            QuorumStore.open(node, register, Codec.STRING, Codec.STRING, QuorumOptions.in("data")));
     sim.run(Duration.ofSeconds(5));
     return nodes;
   }
@@ -174,11 +172,10 @@ class ZonesTest {
 
   private List<SimNode<CheckpointStore>> checkpoints() {
     stateZones();
-    return start(
-        node -> {
-          List<NodeId> peers = IDS.stream().filter(id -> !id.equals(node.self())).toList();
-          return CheckpointStore.open(node, CheckpointOptions.in("models").withPeers(peers, 2));
-        });
+    return start(node -> {
+      List<NodeId> peers = IDS.stream().filter(id -> !id.equals(node.self())).toList();
+      return CheckpointStore.open(node, CheckpointOptions.in("models").withPeers(peers, 2));
+    });
   }
 
   private static CompletableFuture<CheckpointInfo> save(SimNode<CheckpointStore> node, long step) {
@@ -218,13 +215,12 @@ class ZonesTest {
     TrainingOptions job = TrainingOptions.of("job", "v1", 1, 1);
     NodeId lead = IDS.get(4);
     var nodes =
-        start(
-            node ->
-                ParameterStore.open(
-                    node,
-                    job,
-                    ParameterOptions.of(table).withSlots(32).withServers(IDS.size()),
-                    () -> Optional.of(lead)));
+        start(node ->
+            ParameterStore.open(
+                node,
+                job,
+                ParameterOptions.of(table).withSlots(32).withServers(IDS.size()),
+                () -> Optional.of(lead)));
     Environment home = sim.node(lead).environment();
     CheckpointStore files = CheckpointStore.open(home, CheckpointOptions.in("models"));
     TrainingMaster master =

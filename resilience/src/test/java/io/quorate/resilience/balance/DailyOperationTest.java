@@ -368,11 +368,10 @@ class DailyOperationTest {
     LoadBalancer<String> balancer =
         balancer()
             .resolver(
-                Resolver.of(
-                    () -> {
-                      lookups.incrementAndGet();
-                      return List.copyOf(running);
-                    }))
+                Resolver.of(() -> {
+                  lookups.incrementAndGet();
+                  return List.copyOf(running);
+                }))
             .build();
     balancer.refresh().join();
     List<Integer> failed = new ArrayList<>();
@@ -399,13 +398,12 @@ class DailyOperationTest {
   void a_registry_may_name_a_replica_twice() {
     LoadBalancer<String> balancer =
         balancer()
-            .resolver(
-                () ->
-                    List.of(
-                        Replica.of("a"),
-                        Replica.of("b"),
-                        Replica.of("a"),
-                        Replica.of("a").withWeight(5)))
+            .resolver(() ->
+                List.of(
+                    Replica.of("a"),
+                    Replica.of("b"),
+                    Replica.of("a"),
+                    Replica.of("a").withWeight(5)))
             .build();
     balancer.refresh().join();
     assertThat(balancer.stats().replicas()).hasSize(2);
@@ -566,11 +564,10 @@ class DailyOperationTest {
             .time(time, time)
             .resolver(
                 Resolver.of(() -> named)
-                    .connectedBy(
-                        target -> {
-                          opened.add(target);
-                          return new StringBuilder(target);
-                        }))
+                    .connectedBy(target -> {
+                      opened.add(target);
+                      return new StringBuilder(target);
+                    }))
             .release(client -> closed.add(client.toString()))
             .build();
     balancer.refresh().join();
@@ -689,14 +686,13 @@ class DailyOperationTest {
     List<LoadBalancer<StringBuilder>> self = new ArrayList<>();
     Resolver<StringBuilder> clients =
         Resolver.of(() -> named)
-            .connectedBy(
-                target -> {
-                  if (target.equals("b")) {
-                    self.get(0).close();
-                  }
-                  events.add("open " + target);
-                  return new StringBuilder(target);
-                });
+            .connectedBy(target -> {
+              if (target.equals("b")) {
+                self.get(0).close();
+              }
+              events.add("open " + target);
+              return new StringBuilder(target);
+            });
     self.add(
         LoadBalancer.<StringBuilder>builder()
             .time(time, time)

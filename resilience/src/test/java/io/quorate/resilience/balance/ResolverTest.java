@@ -31,11 +31,10 @@ class ResolverTest {
 
   private LoadBalancer.Builder<String> following() {
     Resolver<String> resolver =
-        Resolver.of(
-            () -> {
-              asked.add(time.getAsLong() / SECOND);
-              return named.get();
-            });
+        Resolver.of(() -> {
+          asked.add(time.getAsLong() / SECOND);
+          return named.get();
+        });
     return LoadBalancer.<String>builder()
         .time(time, time)
         .seed(1)
@@ -155,14 +154,13 @@ class ResolverTest {
     List<Runnable> refused = new ArrayList<>();
     LoadBalancer<String> balancer =
         following()
-            .executor(
-                task -> {
-                  refused.add(task);
-                  if (refused.size() < 3) {
-                    throw new RejectedExecutionException("busy");
-                  }
-                  task.run();
-                })
+            .executor(task -> {
+              refused.add(task);
+              if (refused.size() < 3) {
+                throw new RejectedExecutionException("busy");
+              }
+              task.run();
+            })
             .build();
 
     time.runFor(10 * SECOND);

@@ -143,10 +143,9 @@ class TimeoutRaceTest {
         }
         calls.forEach(call -> call.exceptionally(failure -> "").join());
       }
-      awaitAtMostAMinute(
-          () ->
-              picker.open.isEmpty()
-                  && permits.stats().inUse() + slots.stats(RealTime.clock()).inUse() == 0);
+      awaitAtMostAMinute(() ->
+          picker.open.isEmpty()
+              && permits.stats().inUse() + slots.stats(RealTime.clock()).inUse() == 0);
 
       assertThat(begun.sum()).isEqualTo(CALLS);
       assertThat(picker.abandoned.sum()).isPositive();

@@ -92,11 +92,10 @@ class UnrelatedFailuresTest {
       time.runFor(MILLI / 10);
       boolean isPaused = i >= 10_000 && i < 10_600;
       CompletableFuture<String> answer =
-          guard.callAsync(
-              attempt ->
-                  isPaused
-                      ? CompletableFuture.failedFuture(new SocketException("reset"))
-                      : CompletableFuture.completedFuture("answer"));
+          guard.callAsync(attempt ->
+              isPaused
+                  ? CompletableFuture.failedFuture(new SocketException("reset"))
+                  : CompletableFuture.completedFuture("answer"));
       refused += answer.isCompletedExceptionally() ? 1 : 0;
     }
 

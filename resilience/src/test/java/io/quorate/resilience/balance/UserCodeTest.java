@@ -194,10 +194,9 @@ class UserCodeTest {
   @Test
   void an_executor_that_refuses_makes_probes_unanswered_and_loses_no_event() {
     HealthChecker<String> checker =
-        checker(
-            task -> {
-              throw new RejectedExecutionException("shut down");
-            });
+        checker(task -> {
+          throw new RejectedExecutionException("shut down");
+        });
     checker.watch("a");
 
     time.runFor(4 * SECOND);
@@ -216,13 +215,12 @@ class UserCodeTest {
         HealthChecker.<String>builder(
                 (target, timeoutNanos) -> CompletableFuture.completedFuture(true))
             .options(EACH_SECOND.withInterval(Duration.ofMillis(20), Duration.ofMillis(10)))
-            .listener(
-                (target, healthy) -> {
-                  both.countDown();
-                  awaitUninterrupted(both);
-                  checker.get().close();
-                  closed.countDown();
-                })
+            .listener((target, healthy) -> {
+              both.countDown();
+              awaitUninterrupted(both);
+              checker.get().close();
+              closed.countDown();
+            })
             .build());
 
     checker.get().watchOnly(List.of("a", "b"));
@@ -335,17 +333,16 @@ class UserCodeTest {
     CompletableFuture<String> closed = new CompletableFuture<>();
     LoadBalancer<String> balancer =
         LoadBalancer.<String>builder()
-            .release(
-                client -> {
-                  try {
-                    if (client.equals("a")) {
-                      end.await();
-                    }
-                    closed.complete(client);
-                  } catch (InterruptedException e) {
-                    throw new AssertionError(e);
-                  }
-                })
+            .release(client -> {
+              try {
+                if (client.equals("a")) {
+                  end.await();
+                }
+                closed.complete(client);
+              } catch (InterruptedException e) {
+                throw new AssertionError(e);
+              }
+            })
             .build(Stream.of("a", "b", "c").map(Replica::of).toList());
 
     balancer.remove("a");

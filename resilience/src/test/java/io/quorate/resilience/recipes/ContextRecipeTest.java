@@ -42,13 +42,12 @@ class ContextRecipeTest {
 
     CompletableFuture<String> call =
         new ContextRecipe()
-            .guard.callAsync(
-                attempt -> {
-                  users.add(MDC.get("user"));
-                  return attempt.number() < 3
-                      ? CompletableFuture.failedFuture(new IOException("connection reset"))
-                      : CompletableFuture.completedFuture("ranked");
-                });
+            .guard.callAsync(attempt -> {
+              users.add(MDC.get("user"));
+              return attempt.number() < 3
+                  ? CompletableFuture.failedFuture(new IOException("connection reset"))
+                  : CompletableFuture.completedFuture("ranked");
+            });
 
     assertThat(call.join()).isEqualTo("ranked");
     assertThat(users).containsExactly("alice", "alice", "alice");

@@ -73,14 +73,13 @@ final class GrpcRecipe {
   }
 
   CompletableFuture<String> rank(String request) {
-    return ranker.callAsync(
-        attempt -> {
-          long nanos = attempt.remainingNanos();
-          ListenableFuture<String> call =
-              stub.withDeadlineAfter(nanos, TimeUnit.NANOSECONDS).rank(request);
-          attempt.onCancel(() -> call.cancel(true));
-          return stage(call);
-        });
+    return ranker.callAsync(attempt -> {
+      long nanos = attempt.remainingNanos();
+      ListenableFuture<String> call =
+          stub.withDeadlineAfter(nanos, TimeUnit.NANOSECONDS).rank(request);
+      attempt.onCancel(() -> call.cancel(true));
+      return stage(call);
+    });
   }
 
   static <T> CompletableFuture<T> stage(ListenableFuture<T> call) {

@@ -54,22 +54,20 @@ final class HttpRecipe {
     return response
         .headers()
         .firstValue("Retry-After")
-        .map(
-            value ->
-                value.matches("\\d{1,9}")
-                    ? Duration.ofSeconds(Long.parseLong(value))
-                    : Duration.between(
-                        Instant.now(),
-                        ZonedDateTime.parse(value, DateTimeFormatter.RFC_1123_DATE_TIME)));
+        .map(value ->
+            value.matches("\\d{1,9}")
+                ? Duration.ofSeconds(Long.parseLong(value))
+                : Duration.between(
+                    Instant.now(),
+                    ZonedDateTime.parse(value, DateTimeFormatter.RFC_1123_DATE_TIME)));
   }
 
   CompletableFuture<HttpResponse<String>> read(URI uri) {
-    return catalog.callAsync(
-        attempt -> {
-          String millis = Long.toString(attempt.remaining().toMillis());
-          HttpRequest get = HttpRequest.newBuilder(uri).header("X-Timeout-Millis", millis).build();
-          return client.sendAsync(get, BodyHandlers.ofString());
-        });
+    return catalog.callAsync(attempt -> {
+      String millis = Long.toString(attempt.remaining().toMillis());
+      HttpRequest get = HttpRequest.newBuilder(uri).header("X-Timeout-Millis", millis).build();
+      return client.sendAsync(get, BodyHandlers.ofString());
+    });
   }
 
   private final Guard orders =

@@ -41,19 +41,18 @@ final class JdbcRecipe {
   }
 
   long count(String query) throws SQLException {
-    return database.call(
-        attempt -> {
-          try (Connection connection = source.getConnection();
-              PreparedStatement statement = connection.prepareStatement(query)) {
-            // Most drivers ignore interrupts. The time-out covers a cancellation that is too early.
-            attempt.onCancel(statement::cancel);
-            statement.setQueryTimeout((int) Math.min(60, 1 + attempt.remaining().toSeconds()));
-            try (ResultSet rows = statement.executeQuery()) {
-              rows.next();
-              return rows.getLong(1);
-            }
-          }
-        });
+    return database.call(attempt -> {
+      try (Connection connection = source.getConnection();
+          PreparedStatement statement = connection.prepareStatement(query)) {
+        // Most drivers ignore interrupts. The time-out covers a cancellation that is too early.
+        attempt.onCancel(statement::cancel);
+        statement.setQueryTimeout((int) Math.min(60, 1 + attempt.remaining().toSeconds()));
+        try (ResultSet rows = statement.executeQuery()) {
+          rows.next();
+          return rows.getLong(1);
+        }
+      }
+    });
   }
 
   Guard database() {

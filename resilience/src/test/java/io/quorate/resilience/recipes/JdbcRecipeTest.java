@@ -63,11 +63,10 @@ class JdbcRecipeTest {
     JdbcRecipe recipe = new JdbcRecipe(database(0), Duration.ofMillis(300));
 
     // Hours of work: this test ends only if the statement is cancelled.
-    assertThatThrownBy(
-            () ->
-                recipe.count(
-                    "select count(*) from system_range(1, 1000000) a, system_range(1, 1000000) b"
-                        + " where a.x * b.x = 7"))
+    assertThatThrownBy(() ->
+            recipe.count(
+                "select count(*) from system_range(1, 1000000) a, system_range(1, 1000000) b"
+                    + " where a.x * b.x = 7"))
         .isInstanceOf(TimedOutException.class);
   }
 }

@@ -16,11 +16,8 @@ final class ReactorRecipe {
 
   /** Each subscription is a call with its own context. Cancelling it cancels the request. */
   Mono<String> rank(String request) {
-    return Mono.deferContextual(
-        context ->
-            Mono.fromFuture(
-                () ->
-                    guard.callAsync(
-                        attempt -> client.apply(request).contextWrite(context).toFuture())));
+    return Mono.deferContextual(context ->
+        Mono.fromFuture(() ->
+            guard.callAsync(attempt -> client.apply(request).contextWrite(context).toFuture())));
   }
 }

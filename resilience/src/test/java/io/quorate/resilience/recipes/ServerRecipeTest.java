@@ -32,11 +32,10 @@ class ServerRecipeTest {
     HttpServer server = new ServerRecipe(model).start(address, threads);
     URI uri = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/rank");
     try {
-      check.run(
-          millis ->
-              client.sendAsync(
-                  HttpRequest.newBuilder(uri).header("X-Timeout-Millis", millis).build(),
-                  BodyHandlers.ofString()));
+      check.run(millis ->
+          client.sendAsync(
+              HttpRequest.newBuilder(uri).header("X-Timeout-Millis", millis).build(),
+              BodyHandlers.ofString()));
     } finally {
       server.stop(0);
       threads.shutdownNow();

@@ -65,14 +65,12 @@ final class BucketCallBatcher {
     long beganNanos = environment.clock().monotonicNanos();
     CompletableFuture.completedFuture(calls)
         .thenCompose(all -> store.execute(key, joined(all)))
-        .whenComplete(
-            (result, failure) -> {
-              for (int i = 0; i < calls.size(); i++) {
-                answer(calls.get(i), i, result, failure);
-              }
-              pause(environment.clock().monotonicNanos() - beganNanos)
-                  .execute(() -> executeNext(key));
-            });
+        .whenComplete((result, failure) -> {
+          for (int i = 0; i < calls.size(); i++) {
+            answer(calls.get(i), i, result, failure);
+          }
+          pause(environment.clock().monotonicNanos() - beganNanos).execute(() -> executeNext(key));
+        });
   }
 
   /**

@@ -130,11 +130,10 @@ public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyM
     public CompletableFuture<Optional<byte[]>> getStateData(Optional<Long> timeoutNanos) {
       return buckets
           .get(key)
-          .thenApply(
-              found -> {
-                version = found.map(Versioned::version).orElse(0L);
-                return found.map(Versioned::value);
-              });
+          .thenApply(found -> {
+            version = found.map(Versioned::version).orElse(0L);
+            return found.map(Versioned::value);
+          });
     }
 
     @Override

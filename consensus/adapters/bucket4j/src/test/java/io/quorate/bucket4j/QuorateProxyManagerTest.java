@@ -69,14 +69,13 @@ class QuorateProxyManagerTest {
     for (int node = 0; node < 3; node++) {
       BucketProxy bucket = bucket(node, "ada");
       counts.add(
-          CompletableFuture.supplyAsync(
-              () -> {
-                int allowed = 0;
-                for (int i = 0; i < 60; i++) {
-                  allowed += bucket.tryConsume(1) ? 1 : 0;
-                }
-                return allowed;
-              }));
+          CompletableFuture.supplyAsync(() -> {
+            int allowed = 0;
+            for (int i = 0; i < 60; i++) {
+              allowed += bucket.tryConsume(1) ? 1 : 0;
+            }
+            return allowed;
+          }));
     }
 
     assertThat(counts.stream().mapToInt(CompletableFuture::join).sum()).isEqualTo(100);

@@ -87,9 +87,8 @@ final class ArchiveFormat {
     List<String> sentences() {
       List<String> sentences = new ArrayList<>(omissions);
       failed()
-          .forEach(
-              title ->
-                  sentences.add("The archive lacks " + title + ": " + unsaved.get(title) + "."));
+          .forEach(title ->
+              sentences.add("The archive lacks " + title + ": " + unsaved.get(title) + "."));
       return sentences;
     }
   }

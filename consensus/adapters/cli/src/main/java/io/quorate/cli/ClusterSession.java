@@ -83,12 +83,11 @@ final class ClusterSession implements AutoCloseable {
     CompletableFuture<Void> enough =
         CompletableFuture.allOf(visits.toArray(CompletableFuture<?>[]::new));
     for (CompletableFuture<List<NodeId>> visit : visits) {
-      visit.whenComplete(
-          (found, never) -> {
-            if (!found.isEmpty()) {
-              enough.complete(null);
-            }
-          });
+      visit.whenComplete((found, never) -> {
+        if (!found.isEmpty()) {
+          enough.complete(null);
+        }
+      });
     }
     waiter.accept(enough);
     List<NodeId> found =
@@ -239,12 +238,11 @@ final class ClusterSession implements AutoCloseable {
   static ReportedComponent catalogHolder(ClusterSurvey survey) {
     return survey.parts(ComponentKinds.CLUSTER).stream()
         .min(
-            Comparator.comparingInt(
-                part ->
-                    survey
-                        .group(ComponentKinds.COORDINATION_GROUP.name())
-                        .map(group -> group.rank(part.node()))
-                        .orElse(0)))
+            Comparator.comparingInt(part ->
+                survey
+                    .group(ComponentKinds.COORDINATION_GROUP.name())
+                    .map(group -> group.rank(part.node()))
+                    .orElse(0)))
         .orElseThrow(() -> new RefusedException("no node has a catalog; it needs a Cluster"));
   }
 

@@ -105,10 +105,9 @@ final class ConnectionOptions {
       String name = given;
       given =
           Optional.ofNullable(variables.get(member))
-              .orElseThrow(
-                  () ->
-                      new IllegalArgumentException(
-                          "--node or QUORATE_ADDRESS must be HOST:PORT, was " + Text.quote(name)));
+              .orElseThrow(() ->
+                  new IllegalArgumentException(
+                      "--node or QUORATE_ADDRESS must be HOST:PORT, was " + Text.quote(name)));
     }
     return Arrays.stream(given.strip().split("[,;\\s]+")).map(Address::parse).toList();
   }
@@ -190,9 +189,8 @@ final class ConnectionOptions {
 
   private static String required(String given, String name, Map<String, String> variables) {
     return setting(given, name, variables)
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException("--" + name + " or " + variable(name) + " is needed"));
+        .orElseThrow(() ->
+            new IllegalArgumentException("--" + name + " or " + variable(name) + " is needed"));
   }
 
   private static Optional<String> setting(

@@ -77,35 +77,32 @@ final class DoctorCommand extends CliCommand {
     survey
         .losses()
         .keySet()
-        .forEach(
-            node ->
-                answers.put(
-                    node, session().relay(ClusterSession.catalogHolder(survey).node(), node)));
+        .forEach(node ->
+            answers.put(node, session().relay(ClusterSession.catalogHolder(survey).node(), node)));
     session()
         .awaitFor(
             CompletableFuture.allOf(answers.values().toArray(CompletableFuture<?>[]::new)),
             INTERVAL);
     List<HealthFinding> findings = new ArrayList<>();
-    answers.forEach(
-        (node, answer) -> {
-          NodeStatus status =
-              StatusReportCodec.node(
-                  answer.exceptionally(down -> Report.EMPTY).getNow(Report.EMPTY).toMap());
-          // A node with a new disk has no id yet, and nothing to hand off.
-          if (status.name().equals(node) && status.cluster().isPresent()) {
-            findings.add(
-                new HealthFinding(
-                        "The removed node " + node + " runs again.",
-                        "It was removed without a handoff, and may have the only copy of writes to "
-                            + UnitFormat.names(
-                                survey.losses().get(node).keySet().stream()
-                                    .map(Object::toString)
-                                    .toList())
-                            + ".",
-                        "Stop it for good, or keep these writes by adding it again:")
-                    .run("add", node));
-          }
-        });
+    answers.forEach((node, answer) -> {
+      NodeStatus status =
+          StatusReportCodec.node(
+              answer.exceptionally(down -> Report.EMPTY).getNow(Report.EMPTY).toMap());
+      // A node with a new disk has no id yet, and nothing to hand off.
+      if (status.name().equals(node) && status.cluster().isPresent()) {
+        findings.add(
+            new HealthFinding(
+                    "The removed node " + node + " runs again.",
+                    "It was removed without a handoff, and may have the only copy of writes to "
+                        + UnitFormat.names(
+                            survey.losses().get(node).keySet().stream()
+                                .map(Object::toString)
+                                .toList())
+                        + ".",
+                    "Stop it for good, or keep these writes by adding it again:")
+                .run("add", node));
+      }
+    });
     return findings;
   }
 

@@ -77,10 +77,9 @@ final class ForkCommand extends CliCommand.Planned {
     String origin =
         files
             .await(node.origin())
-            .orElseThrow(
-                () ->
-                    new RefusedException(
-                        directory + " has no cluster id; upgrade the original, and copy it again"));
+            .orElseThrow(() ->
+                new RefusedException(
+                    directory + " has no cluster id; upgrade the original, and copy it again"));
     Copy copy = new Copy(files, node, origin, files.await(node.groups()));
     if (copy.groups.stream().anyMatch(group -> group.has("damage"))) {
       throw new RefusedException(
@@ -116,13 +115,12 @@ final class ForkCommand extends CliCommand.Planned {
         name.isEmpty()
             ? Long.toHexString(first.files.environment().random("fork").nextLong())
             : name;
-    copies.forEach(
-        (node, copy) -> {
-          String id = copy.files.await(copy.node.fork(chosen));
-          out.field("identity", id);
-          out.stepDone(node + " belongs to cluster " + id);
-          copy.files.await(copy.node.orderRecovery(groupsToRecover(node, missing)));
-        });
+    copies.forEach((node, copy) -> {
+      String id = copy.files.await(copy.node.fork(chosen));
+      out.field("identity", id);
+      out.stepDone(node + " belongs to cluster " + id);
+      copy.files.await(copy.node.orderRecovery(groupsToRecover(node, missing)));
+    });
     out.say(
         "Done. Start the nodes with their own addresses as initial members."
             + (missing.isEmpty() ? "" : " Then remove " + absent + " from the new cluster."));

@@ -96,10 +96,9 @@ final class KeyCommands {
       out.table(
           "items",
           page.reports("items").stream()
-              .map(
-                  item ->
-                      CommandOutput.data("key", item.bytes("key"))
-                          .with(CommandOutput.data("value", item.bytes("value"))))
+              .map(item ->
+                  CommandOutput.data("key", item.bytes("key"))
+                      .with(CommandOutput.data("value", item.bytes("value"))))
               .toList(),
           "KEY,VALUE",
           row -> List.of(CommandOutput.shown(row, "key"), CommandOutput.shown(row, "value")));

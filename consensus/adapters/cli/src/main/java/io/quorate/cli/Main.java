@@ -57,9 +57,8 @@ public final class Main {
   /** Runs the command line. */
   public static void main(String[] arguments) {
     Map.of("defaultLogLevel", "error", "showThreadName", "false", "showLogName", "false")
-        .forEach(
-            (name, value) ->
-                System.getProperties().putIfAbsent("org.slf4j.simpleLogger." + name, value));
+        .forEach((name, value) ->
+            System.getProperties().putIfAbsent("org.slf4j.simpleLogger." + name, value));
     System.exit(
         run(
             CommandHost.real(options -> options.connect(System.getenv())),

@@ -91,12 +91,11 @@ final class MemberCommands {
         if (address.isPresent() && group.isEmpty()) {
           session()
               .introduce(part, present, joining.get(0), address.get())
-              .ifPresent(
-                  reason ->
-                      out.say(
-                          joining.get(0)
-                              + " was not told the members, so it may refuse them: "
-                              + reason));
+              .ifPresent(reason ->
+                  out.say(
+                      joining.get(0)
+                          + " was not told the members, so it may refuse them: "
+                          + reason));
         }
         String name = group.isEmpty() ? action : "change-members";
         Report result =

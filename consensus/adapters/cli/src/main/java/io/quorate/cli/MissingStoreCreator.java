@@ -89,13 +89,11 @@ final class MissingStoreCreator {
 
   /** Returns a survey in which all reachable nodes serve the new stores. */
   ClusterSurvey create(CommandOutput out) {
-    definitions.forEach(
-        (title, definition) -> {
-          act("create", title, Report.of("definition", definition));
-          // Dropping the store after a failure could delete writes of the application.
-          out.say(
-              "Created " + title + ". If the restore fails, the store stays for the next attempt.");
-        });
+    definitions.forEach((title, definition) -> {
+      act("create", title, Report.of("definition", definition));
+      // Dropping the store after a failure could delete writes of the application.
+      out.say("Created " + title + ". If the restore fails, the store stays for the next attempt.");
+    });
     ClusterSurvey now = survey;
     for (int left = MAX_OPENING_SECONDS; !unready(now).isEmpty(); left--) {
       if (left == 0) {

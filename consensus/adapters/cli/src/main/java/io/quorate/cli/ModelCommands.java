@@ -36,13 +36,12 @@ final class ModelCommands {
 
   static ModelReport requireModel(ReportedComponent registry, String name) {
     return ModelReport.find(registry, name)
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "the model must be one of "
-                        + ModelReport.all(registry).stream().map(ModelReport::name).toList()
-                        + ", was "
-                        + Text.quote(name)));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "the model must be one of "
+                    + ModelReport.all(registry).stream().map(ModelReport::name).toList()
+                    + ", was "
+                    + Text.quote(name)));
   }
 
   static ModelReport requireVersion(ReportedComponent registry, String name, String version) {
@@ -58,32 +57,26 @@ final class ModelCommands {
   static List<HealthFinding> findings(ClusterSurvey before, ClusterSurvey now) {
     SortedMap<String, SortedMap<String, ModelReport>> lacking = lacking(now);
     SortedMap<String, SortedMap<String, ModelReport>> earlier = lacking(before);
-    lacking.forEach(
-        (title, nodes) ->
-            nodes.keySet().retainAll(earlier.getOrDefault(title, new TreeMap<>()).keySet()));
+    lacking.forEach((title, nodes) ->
+        nodes.keySet().retainAll(earlier.getOrDefault(title, new TreeMap<>()).keySet()));
     lacking.values().removeIf(Map::isEmpty);
     List<HealthFinding> findings = new ArrayList<>();
-    lacking.forEach(
-        (title, nodes) -> {
-          ModelReport first = nodes.get(nodes.firstKey());
-          findings.add(
-              new HealthFinding(
-                  "Version "
-                      + title
-                      + " is not loaded on "
-                      + UnitFormat.names(nodes.keySet())
-                      + ".",
-                  "On "
-                      + nodes.firstKey()
-                      + ", "
-                      + first.problem()
-                      + ". "
-                      + first
-                          .serving()
-                          .map(version -> "Its users get version " + version + ".")
-                          .orElse("The node refuses calls to the model."),
-                  "The node keeps trying. Remove the cause, or roll the version back."));
-        });
+    lacking.forEach((title, nodes) -> {
+      ModelReport first = nodes.get(nodes.firstKey());
+      findings.add(
+          new HealthFinding(
+              "Version " + title + " is not loaded on " + UnitFormat.names(nodes.keySet()) + ".",
+              "On "
+                  + nodes.firstKey()
+                  + ", "
+                  + first.problem()
+                  + ". "
+                  + first
+                      .serving()
+                      .map(version -> "Its users get version " + version + ".")
+                      .orElse("The node refuses calls to the model."),
+              "The node keeps trying. Remove the cause, or roll the version back."));
+    });
     return findings;
   }
 

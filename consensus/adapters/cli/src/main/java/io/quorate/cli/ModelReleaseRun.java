@@ -136,12 +136,11 @@ final class ModelReleaseRun {
         + model
             .nextFallback()
             .filter(older -> split.isEmpty() && !model.main().equals(Optional.of(older)))
-            .map(
-                older ->
-                    " Unless the main version answers a call first, the probation returns them to"
-                        + " version "
-                        + older
-                        + ".")
+            .map(older ->
+                " Unless the main version answers a call first, the probation returns them to"
+                    + " version "
+                    + older
+                    + ".")
             .orElse("");
   }
 

@@ -176,10 +176,9 @@ final class RecoveryCommands {
       ClusterSurvey survey = session().survey();
       Optional<ComponentId> closed =
           survey.entries().keySet().stream()
-              .filter(
-                  id ->
-                      id.toString().equals(store)
-                          && (survey.openers(id).isEmpty() || survey.isRetired(id)))
+              .filter(id ->
+                  id.toString().equals(store)
+                      && (survey.openers(id).isEmpty() || survey.isRetired(id)))
               .findFirst();
       if (closed.isPresent()) {
         acceptForClosed(survey, closed.get());

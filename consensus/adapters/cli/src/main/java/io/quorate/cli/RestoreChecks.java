@@ -124,13 +124,12 @@ final class RestoreChecks {
           part.title(),
           count(part),
           answers.get(part.title()).stream()
-              .map(
-                  each ->
-                      new Comparison(
-                          each.number("equal"),
-                          each.number("changed"),
-                          each.number("missing"),
-                          each.number("displaced")))
+              .map(each ->
+                  new Comparison(
+                      each.number("equal"),
+                      each.number("changed"),
+                      each.number("missing"),
+                      each.number("displaced")))
               .reduce(Comparison.NONE, Comparison::plus));
     }
     Optional<String> mix = newer.mix();
@@ -160,12 +159,9 @@ final class RestoreChecks {
                 targets
                     .of(title)
                     .filter(parts::contains)
-                    .map(
-                        part ->
-                            new BackupTransfer(
-                                session,
-                                part,
-                                session.act(part, "compare", targets.arguments(title)))),
+                    .map(part ->
+                        new BackupTransfer(
+                            session, part, session.act(part, "compare", targets.arguments(title)))),
             new ArchiveTally(out, session, "comparing"));
   }
 
@@ -196,11 +192,10 @@ final class RestoreChecks {
     // An older archive cannot distinguish the components that it omits from those that were added
     // later.
     others.stream()
-        .filter(
-            part ->
-                archive.trailer().isEmpty()
-                    || part.kind().equals("group")
-                    || !part.status().recoverable())
+        .filter(part ->
+            archive.trailer().isEmpty()
+                || part.kind().equals("group")
+                || !part.status().recoverable())
         .forEach(part -> stuck.add(part.title()));
     if (!stuck.isEmpty()) {
       throw new RefusedException(

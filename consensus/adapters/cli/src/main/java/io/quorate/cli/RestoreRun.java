@@ -95,9 +95,8 @@ final class RestoreRun {
 
   private List<String> behind(ClusterInventory now, ReportedComponent part, long index) {
     return targets.inventory().groupsOf(part).stream()
-        .filter(
-            group ->
-                now.survey().group(group).map(ReportedRaftGroup::commitIndex).orElse(0L) < index)
+        .filter(group ->
+            now.survey().group(group).map(ReportedRaftGroup::commitIndex).orElse(0L) < index)
         .toList();
   }
 
@@ -105,10 +104,8 @@ final class RestoreRun {
   private long skip(List<ReportedComponent> leaders, long index) {
     List<CompletableFuture<Report>> answers =
         leaders.stream()
-            .map(
-                leader ->
-                    session.begin(
-                        leader, "skip", Report.of("index", index), ClusterSession.TIMEOUT))
+            .map(leader ->
+                session.begin(leader, "skip", Report.of("index", index), ClusterSession.TIMEOUT))
             .toList();
     return session.await(FutureCombinators.values(answers)).stream()
         .mapToLong(each -> each.number("index"))

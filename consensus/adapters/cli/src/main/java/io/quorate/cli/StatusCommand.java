@@ -76,9 +76,8 @@ final class StatusCommand extends CliCommand {
         host.flatMap(NodeStatus.Host::release).orElse("-"),
         host.flatMap(NodeStatus.Host::usableBytes).map(UnitFormat::bytes).orElse("-"),
         host.flatMap(NodeStatus.Host::certificateExpiryMillis)
-            .map(
-                millis ->
-                    LocalDate.ofInstant(Instant.ofEpochMilli(millis), ZoneOffset.UTC).toString())
+            .map(millis ->
+                LocalDate.ofInstant(Instant.ofEpochMilli(millis), ZoneOffset.UTC).toString())
             .orElse("-"),
         node.address().orElse("-"));
   }
@@ -142,11 +141,10 @@ final class StatusCommand extends CliCommand {
           default ->
               "keys: "
                   + parts.stream()
-                      .map(
-                          part ->
-                              part.status().keys().map(String::valueOf).orElse("unknown")
-                                  + " on "
-                                  + part.node())
+                      .map(part ->
+                          part.status().keys().map(String::valueOf).orElse("unknown")
+                              + " on "
+                              + part.node())
                       .collect(Collectors.joining(", "));
         };
     return Report.of("store", first.name()).with("kind", first.kind()).with("state", state);

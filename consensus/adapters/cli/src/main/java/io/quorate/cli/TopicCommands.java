@@ -246,9 +246,8 @@ final class TopicCommands {
 
     private static String text(List<Report> targets) {
       return targets.stream()
-          .map(
-              each ->
-                  UnitFormat.count(each.number("letters"), "letter") + " to " + each.text("topic"))
+          .map(each ->
+              UnitFormat.count(each.number("letters"), "letter") + " to " + each.text("topic"))
           .collect(Collectors.joining(", "));
     }
   }

@@ -106,15 +106,14 @@ class BackupTest {
     String to = "a" + (first + random.nextInt(1, ACCOUNTS)) % ACCOUNTS;
     long amount = random.nextLong(1, 1_000);
     accounts
-        .transact(
-            tx ->
-                tx.get(from)
-                    .thenAcceptBoth(
-                        tx.get(to),
-                        (payer, payee) -> {
-                          tx.put(from, payer.orElseThrow() - amount);
-                          tx.put(to, payee.orElseThrow() + amount);
-                        }))
+        .transact(tx ->
+            tx.get(from)
+                .thenAcceptBoth(
+                    tx.get(to),
+                    (payer, payee) -> {
+                      tx.put(from, payer.orElseThrow() - amount);
+                      tx.put(to, payee.orElseThrow() + amount);
+                    }))
         .join();
   }
 

@@ -59,12 +59,11 @@ class CanStopTest {
     Simulated.Service service = cluster.on(1);
     CompletableFuture<?>[] writes =
         IntStream.range(0, 200)
-            .mapToObj(
-                i ->
-                    CompletableFuture.allOf(
-                        service.prices().put("key" + i, 1L),
-                        service.accounts().put("key" + i, 1L),
-                        service.profiles().thenCompose(store -> store.put("key" + i, "value"))))
+            .mapToObj(i ->
+                CompletableFuture.allOf(
+                    service.prices().put("key" + i, 1L),
+                    service.accounts().put("key" + i, 1L),
+                    service.profiles().thenCompose(store -> store.put("key" + i, "value"))))
             .toArray(CompletableFuture<?>[]::new);
     return cluster.await(CompletableFuture.allOf(writes).handle((done, why) -> why == null));
   }

@@ -274,12 +274,11 @@ class DoctorTest {
       var orders = Pattern.compile("stop n(\\d), run this[^}]*--group (\\S+)").matcher(json);
       assertThat(orders.results())
           .isNotEmpty()
-          .allSatisfy(
-              order ->
-                  recover(
-                      cluster,
-                      Integer.parseInt(order.group(1)),
-                      List.of(order.group(2).split(",", -1))));
+          .allSatisfy(order ->
+              recover(
+                  cluster,
+                  Integer.parseInt(order.group(1)),
+                  List.of(order.group(2).split(",", -1))));
       cluster.run(15);
 
       assertThat(cluster.quorate("scan accounts").text().split("key", -1)).hasSize(41);

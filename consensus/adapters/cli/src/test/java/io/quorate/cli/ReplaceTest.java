@@ -389,9 +389,7 @@ class ReplaceTest {
   private void limitReadableSums(Simulated cluster, long highest) {
     nodes
         .values()
-        .forEach(
-            node ->
-                cluster.await(
-                    node.sum.read(machine -> machine.highestReadable = highest, Read.LOCAL)));
+        .forEach(node ->
+            cluster.await(node.sum.read(machine -> machine.highestReadable = highest, Read.LOCAL)));
   }
 }

@@ -55,10 +55,9 @@ final class Simulated implements AutoCloseable {
     ClusterOptions options = ClusterOptions.of("n1", initialMembers);
     this.nodes =
         ids.stream()
-            .map(
-                id ->
-                    simulation.node(
-                        id, environment -> maintenance ? null : boot(environment, options, more)))
+            .map(id ->
+                simulation.node(
+                    id, environment -> maintenance ? null : boot(environment, options, more)))
             .toList();
     simulation.run(Duration.ofMillis(1));
     await(on(1).cluster().ready());

@@ -152,23 +152,17 @@ class UnforkedCopiesTest {
     original.ready().join();
 
     assertThat(List.of("n1", "n2")).noneMatch(peer -> reaches(copy, peer));
-    Running.await(
-        () ->
-            Output.of(
-                        options ->
-                            options.connect(
-                                Map.of(
-                                    "QUORATE_NODE",
-                                    nodes
-                                        .get("n2")
-                                        .environment()
-                                        .transport()
-                                        .advertised()
-                                        .toString())),
-                        "can-stop",
-                        "n1")
-                    .code()
-                == 0);
+    Running.await(() ->
+        Output.of(
+                    options ->
+                        options.connect(
+                            Map.of(
+                                "QUORATE_NODE",
+                                nodes.get("n2").environment().transport().advertised().toString())),
+                    "can-stop",
+                    "n1")
+                .code()
+            == 0);
     stop("n1");
     assertThat(original.coordination().counter("orders").get().join()).isEqualTo(5);
   }
@@ -193,10 +187,9 @@ class UnforkedCopiesTest {
                   (self, method, arguments) ->
                       method.getName().equals("storage") ? files : method.invoke(base, arguments));
       try (Cluster copy = Cluster.open(own, options)) {
-        Running.await(
-            () ->
-                !reaches(copy, "n1")
-                    && Identity.of(nodes.get("n1").environment()).foreign().containsKey(N3));
+        Running.await(() ->
+            !reaches(copy, "n1")
+                && Identity.of(nodes.get("n1").environment()).foreign().containsKey(N3));
         assertThat(reaches(copy, "n1")).isFalse();
       }
     }

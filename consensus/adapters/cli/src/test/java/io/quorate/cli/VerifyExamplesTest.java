@@ -86,12 +86,11 @@ class VerifyExamplesTest {
           cluster.follow(groups.get(type));
         }
         cluster.ready().join();
-        groups.forEach(
-            (type, group) -> {
-              for (int i = 0; i < 12; i++) {
-                group.submit(MACHINES.get(type).formatted(i)).join();
-              }
-            });
+        groups.forEach((type, group) -> {
+          for (int i = 0; i < 12; i++) {
+            group.submit(MACHINES.get(type).formatted(i)).join();
+          }
+        });
         System.out.println("written");
         System.in.readAllBytes();
       }

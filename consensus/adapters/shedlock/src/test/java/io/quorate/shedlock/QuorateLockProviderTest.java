@@ -87,11 +87,9 @@ class QuorateLockProviderTest {
             () -> {
               runs.add("first");
               // On a thread of its own, since ShedLock lets a task call itself.
-              CompletableFuture.runAsync(
-                      () ->
-                          second.executeWithLock(
-                              (Runnable) () -> runs.add("at the same time"),
-                              lock(HOUR, Duration.ZERO)))
+              CompletableFuture.runAsync(() ->
+                      second.executeWithLock(
+                          (Runnable) () -> runs.add("at the same time"), lock(HOUR, Duration.ZERO)))
                   .join();
             },
         lock(HOUR, Duration.ZERO));

@@ -115,15 +115,14 @@ class QuorateLockRegistryTest {
     first.lock();
     CompletableFuture<Boolean> interrupted = new CompletableFuture<>();
     Thread waiting =
-        new Thread(
-            () -> {
-              try {
-                registries.get(1).obtain(KEY).lockInterruptibly();
-                interrupted.complete(false);
-              } catch (InterruptedException e) {
-                interrupted.complete(true);
-              }
-            });
+        new Thread(() -> {
+          try {
+            registries.get(1).obtain(KEY).lockInterruptibly();
+            interrupted.complete(false);
+          } catch (InterruptedException e) {
+            interrupted.complete(true);
+          }
+        });
     waiting.start();
     waiting.interrupt();
 

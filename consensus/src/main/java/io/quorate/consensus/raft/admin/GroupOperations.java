@@ -82,12 +82,11 @@ public final class GroupOperations implements Operable {
     Map<String, GroupOperations> open = Open.of(environment).groups;
     open.put(node.group(), operations);
     MemberGauges gauges = new MemberGauges(node, inspection, environment);
-    inspection.whenClosed(
-        () -> {
-          registration.close();
-          open.remove(node.group(), operations);
-          gauges.close();
-        });
+    inspection.whenClosed(() -> {
+      registration.close();
+      open.remove(node.group(), operations);
+      gauges.close();
+    });
     inspection.recoverIfOrdered(operations::recover).whenComplete(operations::recovered);
   }
 

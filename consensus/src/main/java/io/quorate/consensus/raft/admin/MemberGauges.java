@@ -54,17 +54,12 @@ final class MemberGauges {
     if (nowNanos - dueNanos >= 0 && nextNanos.compareAndSet(dueNanos, nowNanos + PAUSE_NANOS)) {
       inspection
           .details()
-          .thenCompose(
-              details ->
-                  unreachable()
-                      .thenApply(
-                          count ->
-                              new Measurement(
-                                  count,
-                                  details
-                                      .driver()
-                                      .map(ComponentDetail.Driver::largestLag)
-                                      .orElse(0L))))
+          .thenCompose(details ->
+              unreachable()
+                  .thenApply(count ->
+                      new Measurement(
+                          count,
+                          details.driver().map(ComponentDetail.Driver::largestLag).orElse(0L))))
           .whenComplete((report, closed) -> measured = closed == null ? report : Measurement.NONE);
     }
     return measured;

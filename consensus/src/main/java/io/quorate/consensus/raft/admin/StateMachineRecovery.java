@@ -37,16 +37,14 @@ record StateMachineRecovery(
   @Override
   public CompletableFuture<Snapshot> secure(Report arguments) {
     return freeze()
-        .thenCompose(
-            frozen ->
-                inspection
-                    .logEnd()
-                    .thenApply(
-                        end ->
-                            Snapshot.of(
-                                Report.of("index", end.index()),
-                                out -> write(frozen, end.timeMillis(), out),
-                                () -> {})));
+        .thenCompose(frozen ->
+            inspection
+                .logEnd()
+                .thenApply(end ->
+                    Snapshot.of(
+                        Report.of("index", end.index()),
+                        out -> write(frozen, end.timeMillis(), out),
+                        () -> {})));
   }
 
   private CompletableFuture<Frozen> freeze() {

@@ -279,28 +279,27 @@ public final class GroupClient<C, R> {
           mode instanceof Read.Linearizable
               ? router.attemptRead(host, payload, answerBytes(), timeout, this::answered)
               : router.attempt(host, payload, timeout, this::answered);
-      attempt.whenComplete(
-          (answer, error) -> {
-            claim.ended(error == null);
-            if (error == null) {
-              answers.saw(answer.length);
-              if (takesTurns() && !host.equals(self)) {
-                largeReads.answered(host, sentNanos, 2L * answer.length >= linkBytes);
-              }
-              router.answered(host, mode instanceof Read.Linearizable);
-              answered(answer);
-              return;
-            }
-            // An attempt that the deadline cut short would hide the reason of the failures.
-            if (leftNanos >= Math.min(maxWaitNanos, timeoutNanos) / 2
-                || deadlineNanos() - scope.nowNanos() > 0) {
-              router.failed(host, error);
-            }
-            if (takesTurns()) {
-              largeReads.pause();
-            }
-            scope.later(tickNanos, this::send);
-          });
+      attempt.whenComplete((answer, error) -> {
+        claim.ended(error == null);
+        if (error == null) {
+          answers.saw(answer.length);
+          if (takesTurns() && !host.equals(self)) {
+            largeReads.answered(host, sentNanos, 2L * answer.length >= linkBytes);
+          }
+          router.answered(host, mode instanceof Read.Linearizable);
+          answered(answer);
+          return;
+        }
+        // An attempt that the deadline cut short would hide the reason of the failures.
+        if (leftNanos >= Math.min(maxWaitNanos, timeoutNanos) / 2
+            || deadlineNanos() - scope.nowNanos() > 0) {
+          router.failed(host, error);
+        }
+        if (takesTurns()) {
+          largeReads.pause();
+        }
+        scope.later(tickNanos, this::send);
+      });
     }
 
     private void answered(byte[] bytes) {
@@ -414,17 +413,16 @@ public final class GroupClient<C, R> {
               out.toByteArray(),
               commands.timeout(options.electionTimeout().multipliedBy(TIMEOUTS_PER_ATTEMPT), batch),
               tell)
-          .whenComplete(
-              (answer, error) -> {
-                if (error != null) {
-                  router.failed(host, error);
-                  OperationException cause = ClientService.operationFailure(error);
-                  completions.forEach(completion -> completion.failed(cause));
-                } else {
-                  router.answered(host, true);
-                  tell.accept(answer);
-                }
-              });
+          .whenComplete((answer, error) -> {
+            if (error != null) {
+              router.failed(host, error);
+              OperationException cause = ClientService.operationFailure(error);
+              completions.forEach(completion -> completion.failed(cause));
+            } else {
+              router.answered(host, true);
+              tell.accept(answer);
+            }
+          });
     }
   }
 }

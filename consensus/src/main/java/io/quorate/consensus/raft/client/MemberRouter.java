@@ -220,15 +220,14 @@ public final class MemberRouter {
   private CompletableFuture<Void> findLeader() {
     NodeId host = choose();
     return rosterOf(host)
-        .handle(
-            (roster, error) -> {
-              if (error != null || roster.leader().isEmpty()) {
-                failed(host, error != null ? error : new RefusedException(host + " has no leader"));
-                throw new RefusedException(whyNoAnswer());
-              }
-              answered(host, true);
-              return null;
-            });
+        .handle((roster, error) -> {
+          if (error != null || roster.leader().isEmpty()) {
+            failed(host, error != null ? error : new RefusedException(host + " has no leader"));
+            throw new RefusedException(whyNoAnswer());
+          }
+          answered(host, true);
+          return null;
+        });
   }
 
   /** Stops querying the members. Thread-safe. */
@@ -333,28 +332,26 @@ public final class MemberRouter {
     learned = true;
     learnedNanos = nowNanos();
     rosterOf(host)
-        .whenComplete(
-            (roster, error) -> {
-              if (error != null) {
-                failed.accept(error);
-                return;
-              }
-              learn(host, roster, current);
-              if (seeksLeader) {
-                roster.leader().filter(named -> !named.equals(leader)).ifPresent(this::approach);
-              }
-            });
+        .whenComplete((roster, error) -> {
+          if (error != null) {
+            failed.accept(error);
+            return;
+          }
+          learn(host, roster, current);
+          if (seeksLeader) {
+            roster.leader().filter(named -> !named.equals(leader)).ifPresent(this::approach);
+          }
+        });
   }
 
   /** Commands go to {@code named} only after it has answered: it may be unreachable from here. */
   private void approach(NodeId named) {
     rosterOf(named)
-        .whenComplete(
-            (roster, error) -> {
-              if (error == null) {
-                learn(named, roster, true);
-              }
-            });
+        .whenComplete((roster, error) -> {
+          if (error == null) {
+            learn(named, roster, true);
+          }
+        });
   }
 
   private CompletableFuture<GroupRoster> rosterOf(NodeId member) {
@@ -437,15 +434,14 @@ public final class MemberRouter {
                   new IndeterminateException("no answer from " + member + " within " + maxWait));
             });
     request(member, payload, maxWait.plus(options.operationTimeout()))
-        .whenComplete(
-            (answer, error) -> {
-              timer.cancel();
-              if (error != null) {
-                inTime.completeExceptionally(error);
-              } else if (!inTime.complete(answer)) {
-                late.accept(answer);
-              }
-            });
+        .whenComplete((answer, error) -> {
+          timer.cancel();
+          if (error != null) {
+            inTime.completeExceptionally(error);
+          } else if (!inTime.complete(answer)) {
+            late.accept(answer);
+          }
+        });
     return inTime;
   }
 
@@ -468,13 +464,12 @@ public final class MemberRouter {
 
   private CompletableFuture<byte[]> observe(NodeId member, CompletableFuture<byte[]> request) {
     long lateNanos = nowNanos() + options.electionTimeout().toNanos();
-    return request.whenComplete(
-        (answer, error) -> {
-          if (error == null) {
-            service.noteContact(member, true);
-          } else if (nowNanos() - lateNanos > 0) {
-            noteSilence(member);
-          }
-        });
+    return request.whenComplete((answer, error) -> {
+      if (error == null) {
+        service.noteContact(member, true);
+      } else if (nowNanos() - lateNanos > 0) {
+        noteSilence(member);
+      }
+    });
   }
 }

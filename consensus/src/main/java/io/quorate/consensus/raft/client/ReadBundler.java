@@ -85,10 +85,9 @@ final class ReadBundler {
 
   private void send(List<Waiting> reads) {
     if (reads.size() < 2) {
-      reads.forEach(
-          read ->
-              FutureCombinators.pipe(
-                  single.requestAdmitted(read.member, read.payload, read.timeout), read.answer));
+      reads.forEach(read ->
+          FutureCombinators.pipe(
+              single.requestAdmitted(read.member, read.payload, read.timeout), read.answer));
       return;
     }
     Duration timeout = Collections.max(reads.stream().map(Waiting::timeout).toList());

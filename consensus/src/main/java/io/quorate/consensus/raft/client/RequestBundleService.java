@@ -68,13 +68,12 @@ final class RequestBundleService {
     parts.forEach(server);
     FutureCombinators.all(parts.stream().map(Part::answer).toList())
         .thenRun(() -> bundle.respond(answersOf(parts)))
-        .whenComplete(
-            (sent, failure) -> {
-              if (failure != null) {
-                bundle.refuse(
-                    "the answers cannot be sent together: " + FailureInspector.cause(failure));
-              }
-            });
+        .whenComplete((sent, failure) -> {
+          if (failure != null) {
+            bundle.refuse(
+                "the answers cannot be sent together: " + FailureInspector.cause(failure));
+          }
+        });
   }
 
   private static byte[] answersOf(List<Part> parts) {

@@ -30,23 +30,21 @@ public final class Ballot {
    * to earlier terms. So a group continues after all of its nodes were moved to other disks.
    */
   boolean isWhole(Electorate configuration) {
-    return configuration.all(
-        (voter, birth) -> {
-          Long its = granted.get(voter);
-          // A directory that has never counted has made no promises.
-          return its != null
-              && (birth == Electorate.NO_BIRTH
-                  || Electorate.counts(birth, its)
-                  || Electorate.isCopy(birth, its));
-        });
+    return configuration.all((voter, birth) -> {
+      Long its = granted.get(voter);
+      // A directory that has never counted has made no promises.
+      return its != null
+          && (birth == Electorate.NO_BIRTH
+              || Electorate.counts(birth, its)
+              || Electorate.isCopy(birth, its));
+    });
   }
 
   /** Returns whether enough voters have granted their votes, each with its valid directory. */
   boolean won(Electorate configuration) {
-    return configuration.majority(
-        (voter, birth) -> {
-          Long its = granted.get(voter);
-          return its != null && Electorate.counts(birth, its);
-        });
+    return configuration.majority((voter, birth) -> {
+      Long its = granted.get(voter);
+      return its != null && Electorate.counts(birth, its);
+    });
   }
 }

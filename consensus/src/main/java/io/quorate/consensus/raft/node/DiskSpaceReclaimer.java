@@ -247,13 +247,12 @@ final class DiskSpaceReclaimer {
             done.run();
             return;
           }
-          group.takeAgain(
-              notTaken -> {
-                if (notTaken.isPresent() || left == 1) {
-                  appended(0);
-                }
-                rewrite(group, notTaken.isPresent() ? 0 : left - 1, idle, next);
-              });
+          group.takeAgain(notTaken -> {
+            if (notTaken.isPresent() || left == 1) {
+              appended(0);
+            }
+            rewrite(group, notTaken.isPresent() ? 0 : left - 1, idle, next);
+          });
         });
   }
 

@@ -71,12 +71,11 @@ public final class GroupInspection {
   public record Details(Optional<ComponentDetail.Driver> driver, List<NodeId> unreached) {}
 
   public CompletableFuture<Details> details() {
-    return scope.call(
-        () ->
-            CompletableFuture.completedFuture(
-                new Details(
-                    state.isRunning() ? Optional.of(driver()) : Optional.empty(),
-                    partitionMonitor.unreached())));
+    return scope.call(() ->
+        CompletableFuture.completedFuture(
+            new Details(
+                state.isRunning() ? Optional.of(driver()) : Optional.empty(),
+                partitionMonitor.unreached())));
   }
 
   private ComponentDetail.Driver driver() {
@@ -90,29 +89,27 @@ public final class GroupInspection {
 
   /** See {@link Input.Found}. */
   public CompletableFuture<Report> found(Collection<NodeId> voters) {
-    return whileRunning(
-        () -> {
-          if (node.wasRepaired(state.name())) {
-            throw new RefusedException("the files of this node were damaged");
-          }
-          state.step(new Input.Found(Electorate.of(voters), state.nowNanos()));
-          voters.forEach(node.environment().transport()::reserveConnection);
-          state.awake();
-        });
+    return whileRunning(() -> {
+      if (node.wasRepaired(state.name())) {
+        throw new RefusedException("the files of this node were damaged");
+      }
+      state.step(new Input.Found(Electorate.of(voters), state.nowNanos()));
+      voters.forEach(node.environment().transport()::reserveConnection);
+      state.awake();
+    });
   }
 
   /** Appends some empty entries if the log ends before {@code index}, on the leader. */
   public CompletableFuture<Report> advance(long index) {
-    return whileRunning(
-        () -> {
-          int missing = (int) Math.min(MAX_EMPTY_ENTRIES, index - state.log().lastIndex());
-          if (!state.leads()) {
-            throw new RefusedException("this node does not lead");
-          } else if (missing > 0) {
-            state.step(
-                new Input.Propose(Collections.nCopies(missing, Proposal.noop()), state.nowNanos()));
-          }
-        });
+    return whileRunning(() -> {
+      int missing = (int) Math.min(MAX_EMPTY_ENTRIES, index - state.log().lastIndex());
+      if (!state.leads()) {
+        throw new RefusedException("this node does not lead");
+      } else if (missing > 0) {
+        state.step(
+            new Input.Propose(Collections.nCopies(missing, Proposal.noop()), state.nowNanos()));
+      }
+    });
   }
 
   /** Returns whether the state differs from that of the majority, and is being replaced. */
@@ -132,13 +129,10 @@ public final class GroupInspection {
 
   /** The position of the last entry. */
   public CompletableFuture<Applied> logEnd() {
-    return asLeader(
-        () ->
-            CompletableFuture.completedFuture(
-                new Applied(
-                    state.log().lastIndex(),
-                    state.log().lastTerm(),
-                    state.log().lastTimeMillis())));
+    return asLeader(() ->
+        CompletableFuture.completedFuture(
+            new Applied(
+                state.log().lastIndex(), state.log().lastTerm(), state.log().lastTimeMillis())));
   }
 
   /** Returns whether the state may differ from the initial one. */
@@ -154,22 +148,20 @@ public final class GroupInspection {
             1,
             count ->
                 append(Collections.nCopies(count, Proposal.noop()))
-                    .thenApply(
-                        last ->
-                            last >= index || scope.nowNanos() - endNanos > 0
-                                ? Optional.<Integer>empty()
-                                : Optional.of((int) Math.min(MAX_EMPTY_ENTRIES, index - last))))
+                    .thenApply(last ->
+                        last >= index || scope.nowNanos() - endNanos > 0
+                            ? Optional.<Integer>empty()
+                            : Optional.of((int) Math.min(MAX_EMPTY_ENTRIES, index - last))))
         .thenCompose(done -> logEnd())
         .thenApply(Applied::index);
   }
 
   /** Commits an entry with a log time of at least {@code timeMillis}, and returns its index. */
   public CompletableFuture<Long> skipTime(long timeMillis) {
-    return asLeader(
-        () -> {
-          state.step(new Input.SkipTime(timeMillis, state.nowNanos()));
-          return proposals.commit(List.of(Proposal.noop()));
-        });
+    return asLeader(() -> {
+      state.step(new Input.SkipTime(timeMillis, state.nowNanos()));
+      return proposals.commit(List.of(Proposal.noop()));
+    });
   }
 
   /** Commits entries that are no commands, and returns the index of the last one. */
@@ -178,22 +170,20 @@ public final class GroupInspection {
   }
 
   private <T> CompletableFuture<T> asLeader(Supplier<CompletableFuture<T>> work) {
-    return scope.call(
-        () -> {
-          if (!state.leads()) {
-            throw new RefusedException(state.self() + " does not lead group " + state.name());
-          }
-          return work.get();
-        });
+    return scope.call(() -> {
+      if (!state.leads()) {
+        throw new RefusedException(state.self() + " does not lead group " + state.name());
+      }
+      return work.get();
+    });
   }
 
   /** The checksum of the state at exactly {@code index}; refused if this node is beyond it. */
   public CompletableFuture<Long> checksumAt(long index) {
     CompletableFuture<Frozen> captured = new CompletableFuture<>();
     state.applier().readAt(index, new Capture(index, captured));
-    return captured.thenCompose(
-        frozen ->
-            scope.blocking(node.environment().blockingExecutor("raft-verify"), () -> sum(frozen)));
+    return captured.thenCompose(frozen ->
+        scope.blocking(node.environment().blockingExecutor("raft-verify"), () -> sum(frozen)));
   }
 
   /** The checksum of a state. Blocks. */
@@ -238,26 +228,24 @@ public final class GroupInspection {
   /** Calls {@code recovery} once the group runs, if an operator has ordered that. */
   public CompletableFuture<?> recoverIfOrdered(Supplier<CompletableFuture<Void>> recovery) {
     // The group starts on the loop.
-    return started.thenCompose(
-        running ->
-            node.takeRecoveryOrder(state.name())
-                ? recovery
-                    .get()
-                    .thenRunAsync(
-                        () -> new ForcedRecoveryMarkers(node.storage()).remove(state.name()),
-                        node.blocking())
-                : CompletableFuture.<Void>completedFuture(null));
+    return started.thenCompose(running ->
+        node.takeRecoveryOrder(state.name())
+            ? recovery
+                .get()
+                .thenRunAsync(
+                    () -> new ForcedRecoveryMarkers(node.storage()).remove(state.name()),
+                    node.blocking())
+            : CompletableFuture.<Void>completedFuture(null));
   }
 
   private CompletableFuture<Report> whileRunning(Runnable step) {
-    return onLoop(
-        () -> {
-          if (!state.isRunning()) {
-            throw new RefusedException("the group does not run on this node");
-          }
-          step.run();
-          return Report.of("lastIndex", state.log().lastIndex());
-        });
+    return onLoop(() -> {
+      if (!state.isRunning()) {
+        throw new RefusedException("the group does not run on this node");
+      }
+      step.run();
+      return Report.of("lastIndex", state.log().lastIndex());
+    });
   }
 
   private CompletableFuture<Report> onLoop(Supplier<Report> step) {

@@ -49,11 +49,10 @@ public final class GroupStateLoader<C, R> {
     return journal
         .recover(replay)
         .thenCompose(done -> scope.blocking(node.blocking(), () -> assemble(newest, replay)))
-        .thenApply(
-            core -> {
-              journal.begin(replay);
-              return core;
-            });
+        .thenApply(core -> {
+          journal.begin(replay);
+          return core;
+        });
   }
 
   /** Blocks, since it reads and creates files. */

@@ -101,11 +101,10 @@ final class LogReader {
       return;
     }
     log.warn("log unreadable, a snapshot replaces it group={}", state.name(), cause);
-    snapshots.take(
-        notTaken -> {
-          replacedFrom = notTaken.isEmpty() ? load.from() : 0;
-          dropLog(load);
-        });
+    snapshots.take(notTaken -> {
+      replacedFrom = notTaken.isEmpty() ? load.from() : 0;
+      dropLog(load);
+    });
   }
 
   /** The entries may stay for a while: the disk is full, or another peer gets an older snapshot. */

@@ -66,14 +66,13 @@ public final class OfflineRaftFiles {
     Scope scope = new Scope(loop, environment.clock(), "the stopped node");
     return scope
         .blocking(environment.blockingExecutor("raft"), () -> new Home(environment.storage()).log())
-        .thenCompose(
-            directory ->
-                WriteAheadLog.open(
-                    environment,
-                    directory,
-                    loop,
-                    DerivedRaftOptions.wal(
-                        RaftOptions.defaults(), RaftGroupHost.IDENTITY + environment.self())))
+        .thenCompose(directory ->
+            WriteAheadLog.open(
+                environment,
+                directory,
+                loop,
+                DerivedRaftOptions.wal(
+                    RaftOptions.defaults(), RaftGroupHost.IDENTITY + environment.self())))
         .thenApply(log -> new OfflineRaftFiles(environment, scope, log));
   }
 
@@ -82,29 +81,25 @@ public final class OfflineRaftFiles {
     List<Report> reports = new ArrayList<>();
     return scope
         .blocking(environment.blockingExecutor("raft"), () -> new Home(storage).groups())
-        .thenCompose(
-            groups -> {
-              CompletableFuture<?> all = CompletableFuture.completedFuture(null);
-              for (String group : groups) {
-                all = all.thenCompose(before -> read(group)).thenAccept(reports::add);
-              }
-              return all;
-            })
-        .thenApply(
-            done ->
-                reports.stream()
-                    .filter(group -> group.has("damage") || group.number("lastIndex") > 0)
-                    .toList());
+        .thenCompose(groups -> {
+          CompletableFuture<?> all = CompletableFuture.completedFuture(null);
+          for (String group : groups) {
+            all = all.thenCompose(before -> read(group)).thenAccept(reports::add);
+          }
+          return all;
+        })
+        .thenApply(done ->
+            reports.stream()
+                .filter(group -> group.has("damage") || group.number("lastIndex") > 0)
+                .toList());
   }
 
   private CompletableFuture<Report> read(String group) {
     return scope
         .blocking(environment.blockingExecutor("raft"), () -> checkSnapshot(group))
         .thenCompose(newest -> scope.call(() -> replay(group, newest)))
-        .thenCompose(
-            entries ->
-                scope.blocking(
-                    environment.blockingExecutor("raft"), () -> describe(group, entries)))
+        .thenCompose(entries ->
+            scope.blocking(environment.blockingExecutor("raft"), () -> describe(group, entries)))
         .exceptionallyCompose(OfflineRaftFiles::describeDamage)
         .thenApply(Report.of("group", group)::with);
   }
@@ -159,26 +154,24 @@ public final class OfflineRaftFiles {
   /** Makes the node the only voter of {@code groups} when it next opens them. */
   public CompletableFuture<Void> orderRecovery(Collection<String> groups) {
     List<String> chosen = List.copyOf(groups);
-    return withIdentity(
-        identity -> {
-          identity.pin();
-          chosen.forEach(new ForcedRecoveryMarkers(storage)::add);
-          return null;
-        });
+    return withIdentity(identity -> {
+      identity.pin();
+      chosen.forEach(new ForcedRecoveryMarkers(storage)::add);
+      return null;
+    });
   }
 
   /**
    * Returns whether the files are a copy that has not rejoined its cluster; after {@link #groups}.
    */
   public CompletableFuture<Boolean> isCopy() {
-    return withIdentity(
-        identity ->
-            identity.id().isPresent()
-                && !identity.isNewFork()
-                && new DirectoryId(storage)
-                    .isCopy(
-                        log.nonce(),
-                        id -> coordination.doubts(new MemberIncarnation(environment.self(), id))));
+    return withIdentity(identity ->
+        identity.id().isPresent()
+            && !identity.isNewFork()
+            && new DirectoryId(storage)
+                .isCopy(
+                    log.nonce(),
+                    id -> coordination.doubts(new MemberIncarnation(environment.self(), id))));
   }
 
   /** The id of the cluster from which the files come; empty for those of releases without ids. */

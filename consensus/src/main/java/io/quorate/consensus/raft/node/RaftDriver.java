@@ -132,14 +132,13 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     journal.open(node.journal(group.name(), this));
     new GroupStateLoader<>(state, snapshots)
         .run()
-        .whenComplete(
-            (recovered, error) -> {
-              if (error != null) {
-                fail("cannot recover the stored state", FailureInspector.cause(error));
-              } else if (!state.isStopped()) {
-                begin(recovered);
-              }
-            });
+        .whenComplete((recovered, error) -> {
+          if (error != null) {
+            fail("cannot recover the stored state", FailureInspector.cause(error));
+          } else if (!state.isStopped()) {
+            begin(recovered);
+          }
+        });
   }
 
   /** The name of the group. */
@@ -497,14 +496,13 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     publishedStatus.meters().applierStopped();
     ended.completeExceptionally(why);
     scope()
-        .execute(
-            () -> {
-              if (state.isRunning()) {
-                step(new Input.Wake(false, state.nowNanos()));
-                awake();
-                publishedStatus.wakeFollowers();
-              }
-            });
+        .execute(() -> {
+          if (state.isRunning()) {
+            step(new Input.Wake(false, state.nowNanos()));
+            awake();
+            publishedStatus.wakeFollowers();
+          }
+        });
   }
 
   private long nextEntryMillis() {

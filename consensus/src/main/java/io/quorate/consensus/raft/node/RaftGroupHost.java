@@ -266,20 +266,18 @@ public final class RaftGroupHost {
     int random = environment.random("raft-deletion").nextInt();
     SnapshotFiles snapshots = new SnapshotFiles(node.storage(), group);
     CompletableFuture<Void> deleted =
-        scope.call(
-            () ->
-                opened
-                    // Before any data is gone, so that a half deleted group has no vote either.
-                    .thenRunAsync(() -> recordDeletion(group, random), node.blocking())
-                    .thenComposeAsync(done -> deleteLog(group), loop)
-                    .thenRunAsync(snapshots::deleteAll, node.blocking()));
-    deleted.whenComplete(
-        (done, error) -> {
-          if (error == null) {
-            closedGroups.remove(group);
-          }
-          deleting.remove(group);
-        });
+        scope.call(() ->
+            opened
+                // Before any data is gone, so that a half deleted group has no vote either.
+                .thenRunAsync(() -> recordDeletion(group, random), node.blocking())
+                .thenComposeAsync(done -> deleteLog(group), loop)
+                .thenRunAsync(snapshots::deleteAll, node.blocking()));
+    deleted.whenComplete((done, error) -> {
+      if (error == null) {
+        closedGroups.remove(group);
+      }
+      deleting.remove(group);
+    });
     return ReplyFuture.of(environment, deleted);
   }
 
@@ -332,15 +330,14 @@ public final class RaftGroupHost {
       closedGroups.add(group);
     }
     running.remove(group, driver);
-    onLoop(
-        () -> {
-          driver.leave();
-          // There is no endpoint while the node's former log is closing.
-          Optional.ofNullable(node.endpoint()).ifPresent(Endpoint::flush);
-          driver.close();
-          drivers.values().remove(driver);
-          compaction.remove(driver.snapshots());
-        });
+    onLoop(() -> {
+      driver.leave();
+      // There is no endpoint while the node's former log is closing.
+      Optional.ofNullable(node.endpoint()).ifPresent(Endpoint::flush);
+      driver.close();
+      drivers.values().remove(driver);
+      compaction.remove(driver.snapshots());
+    });
   }
 
   private void openLog() {
@@ -363,21 +360,20 @@ public final class RaftGroupHost {
             loop,
             node.blocking())
         .run()
-        .whenComplete(
-            (log, error) -> {
-              openingLog = false;
-              if (error != null) {
-                opened.completeExceptionally(FailureInspector.cause(error));
-                outcome.completeExceptionally(FailureInspector.cause(error));
-                if (closed) {
-                  ended.complete(null);
-                }
-              } else if (closed) {
-                release(log.log());
-              } else {
-                begin(log);
-              }
-            });
+        .whenComplete((log, error) -> {
+          openingLog = false;
+          if (error != null) {
+            opened.completeExceptionally(FailureInspector.cause(error));
+            outcome.completeExceptionally(FailureInspector.cause(error));
+            if (closed) {
+              ended.complete(null);
+            }
+          } else if (closed) {
+            release(log.log());
+          } else {
+            begin(log);
+          }
+        });
   }
 
   private void begin(RaftLogOpener.Opened log) {
@@ -399,14 +395,13 @@ public final class RaftGroupHost {
     }
     compaction.add(driver.snapshots());
     node.heartbeats().greet(group.members().membersBesides(environment.self()));
-    opened.whenComplete(
-        (done, error) -> {
-          if (error != null) {
-            driver.fail("cannot open the log", error);
-          } else {
-            driver.start();
-          }
-        });
+    opened.whenComplete((done, error) -> {
+      if (error != null) {
+        driver.fail("cannot open the log", error);
+      } else {
+        driver.start();
+      }
+    });
   }
 
   private final class Durability implements DurabilityListener {

@@ -120,14 +120,13 @@ final class RemovalDetector {
     queries
         .roster(ClientService.idOf(group), voter)
         .thenAccept(roster -> answered(voter, roster, known))
-        .exceptionally(
-            error -> {
-              if (FailureInspector.cause(error) instanceof RefusedException refused) {
-                refusal = refused.getMessage();
-              }
-              log.debug("members not known group={} asked={}", group, voter, error);
-              return null;
-            });
+        .exceptionally(error -> {
+          if (FailureInspector.cause(error) instanceof RefusedException refused) {
+            refusal = refused.getMessage();
+          }
+          log.debug("members not known group={} asked={}", group, voter, error);
+          return null;
+        });
   }
 
   private void noteLeader(NodeId voter, Optional<NodeId> leader) {

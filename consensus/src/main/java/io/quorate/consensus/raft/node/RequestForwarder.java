@@ -69,22 +69,20 @@ final class RequestForwarder<C, R> {
     ForwardedBatchCodec.writeBatch(wire, batch);
     node.endpoint()
         .request(leader, wire.toByteArray(), timeout)
-        .whenComplete(
-            (answer, error) -> {
-              if (error != null) {
-                OperationException cause = ClientService.operationFailure(error);
-                completions.forEach(completion -> completion.failed(cause));
-              } else if (group.isOwn()) {
-                ForwardedBatchCodec.tell(answer, group.results(), batch, completions);
-              } else {
-                // Users' codecs run outside the loops, so that they delay no other work.
-                CallbackRoutes.of(node.environment())
-                    .extensions()
-                    .execute(
-                        () ->
-                            ForwardedBatchCodec.tell(answer, group.results(), batch, completions));
-              }
-            });
+        .whenComplete((answer, error) -> {
+          if (error != null) {
+            OperationException cause = ClientService.operationFailure(error);
+            completions.forEach(completion -> completion.failed(cause));
+          } else if (group.isOwn()) {
+            ForwardedBatchCodec.tell(answer, group.results(), batch, completions);
+          } else {
+            // Users' codecs run outside the loops, so that they delay no other work.
+            CallbackRoutes.of(node.environment())
+                .extensions()
+                .execute(
+                    () -> ForwardedBatchCodec.tell(answer, group.results(), batch, completions));
+          }
+        });
   }
 
   /** Handles commands from another node. */

@@ -49,15 +49,14 @@ public final class JournalDriver {
     }
     return journal
         .read(units.nextUnit(), REPLAY_BYTES)
-        .thenCompose(
-            records -> {
-              for (byte[] record : records) {
-                Effect.Persist unit = Units.decode(record);
-                replay.take(unit);
-                units.add(unit);
-              }
-              return recover(replay);
-            });
+        .thenCompose(records -> {
+          for (byte[] record : records) {
+            Effect.Persist unit = Units.decode(record);
+            replay.take(unit);
+            units.add(unit);
+          }
+          return recover(replay);
+        });
   }
 
   /** Continues after the last unit of the previous run. */

@@ -53,11 +53,10 @@ public final class MemoryGroupJournal implements Journal {
     last++;
     if (!telling) {
       telling = true;
-      loop.execute(
-          () -> {
-            telling = false;
-            listener.durable(last);
-          });
+      loop.execute(() -> {
+        telling = false;
+        listener.durable(last);
+      });
     }
     return last;
   }

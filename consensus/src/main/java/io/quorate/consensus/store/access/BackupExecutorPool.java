@@ -34,16 +34,15 @@ final class BackupExecutorPool {
         task -> environment.blockingExecutor("store-backup-" + number).execute(task);
     return CompletableFuture.completedFuture(executor)
         .thenCompose(work)
-        .handle(
-            (result, failure) -> {
-              release(number);
-              if (FailureInspector.cause(failure) instanceof RejectedExecutionException closed) {
-                throw new RefusedException("the environment is closed", closed);
-              } else if (failure != null) {
-                throw new CompletionException(FailureInspector.cause(failure));
-              }
-              return result;
-            });
+        .handle((result, failure) -> {
+          release(number);
+          if (FailureInspector.cause(failure) instanceof RejectedExecutionException closed) {
+            throw new RefusedException("the environment is closed", closed);
+          } else if (failure != null) {
+            throw new CompletionException(FailureInspector.cause(failure));
+          }
+          return result;
+        });
   }
 
   private synchronized int acquire() {

@@ -69,11 +69,10 @@ public final class KeyUpdater {
       earlier = newest.put(key, ended);
     }
     Update<T> update = new Update<>(attempt, ended);
-    ended.whenComplete(
-        (result, failure) -> {
-          forget(key, ended);
-          update.reply.settle(result, failure);
-        });
+    ended.whenComplete((result, failure) -> {
+      forget(key, ended);
+      update.reply.settle(result, failure);
+    });
     if (earlier == null) {
       update.attempt();
     } else {
@@ -120,16 +119,15 @@ public final class KeyUpdater {
         return;
       }
       FutureCombinators.begun(attempt)
-          .whenComplete(
-              (result, failure) -> {
-                if (failure != null) {
-                  ended.completeExceptionally(failure);
-                } else if (result.isPresent()) {
-                  ended.complete(result.get());
-                } else {
-                  scope.execute(() -> pause(scope.nowNanos() - beganNanos));
-                }
-              });
+          .whenComplete((result, failure) -> {
+            if (failure != null) {
+              ended.completeExceptionally(failure);
+            } else if (result.isPresent()) {
+              ended.complete(result.get());
+            } else {
+              scope.execute(() -> pause(scope.nowNanos() - beganNanos));
+            }
+          });
     }
 
     private void pause(long attemptNanos) {

@@ -41,12 +41,11 @@ record LockHandoverHandler(
     RaftStatus status = node.status();
     if (status.role() == Role.LEADER && status.logId() == released.logId()) {
       node.read(replica -> offer(replica, key, released, ended), Read.LOCAL)
-          .whenComplete(
-              (offered, failure) -> {
-                if (failure != null) {
-                  ended.accept(false);
-                }
-              });
+          .whenComplete((offered, failure) -> {
+            if (failure != null) {
+              ended.accept(false);
+            }
+          });
     } else if (status.role() != Role.LEADER && mayPassOn && status.leader().isPresent()) {
       byte[] request = request(StoreService.RELEASED_PASSED_ON, group, key, released);
       channel

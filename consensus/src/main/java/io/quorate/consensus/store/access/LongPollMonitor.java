@@ -106,15 +106,14 @@ public final class LongPollMonitor {
     long timeoutNanos = timeouts.timeoutNanos(member);
     timeouts
         .ask(member, timeout -> channel.request(member, PROBE, timeout))
-        .whenComplete(
-            (bytes, error) -> {
-              // A member that runs refuses the probe at once, so only a late failure means a hang.
-              if (error != null && scope.nowNanos() - sentNanos >= timeoutNanos) {
-                Throwable cause = FailureInspector.cause(error);
-                RefusedException refused = new RefusedException(cause.getMessage(), cause);
-                requestsTo(member).forEach(answer -> answer.completeExceptionally(refused));
-              }
-              probeLater(member);
-            });
+        .whenComplete((bytes, error) -> {
+          // A member that runs refuses the probe at once, so only a late failure means a hang.
+          if (error != null && scope.nowNanos() - sentNanos >= timeoutNanos) {
+            Throwable cause = FailureInspector.cause(error);
+            RefusedException refused = new RefusedException(cause.getMessage(), cause);
+            requestsTo(member).forEach(answer -> answer.completeExceptionally(refused));
+          }
+          probeLater(member);
+        });
   }
 }

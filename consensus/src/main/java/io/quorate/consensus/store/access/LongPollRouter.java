@@ -82,33 +82,31 @@ final class LongPollRouter {
         call.timeout().compareTo(StoreService.AT_ONCE) > 0
             ? service.longRequests().request(host, call.payload(), call.timeout())
             : service.channel().request(host, call.payload(), call.timeout());
-    request.whenComplete(
-        (bytes, error) -> {
-          if (error == null) {
-            call.answered().accept(host);
-            answer.complete(bytes);
-            return;
-          }
-          if (answer.isDone()) {
-            return;
-          }
-          leave(host);
-          Throwable cause = FailureInspector.cause(error);
-          Throwable earlier = Result.ofFailure(cause) instanceof Result.NotOpen ? cause : noService;
-          if (!(cause instanceof RefusedException)) {
-            answer.completeExceptionally(cause);
-          } else if (attempts > 1) {
-            request(call, attempts - 1, earlier, answer);
-          } else {
-            answer.completeExceptionally(earlier != null ? earlier : cause);
-          }
-        });
-    answer.whenComplete(
-        (bytes, error) -> {
-          // Even after close, since the member would otherwise keep the caller in its queue.
-          request.cancel(false);
-          ended(answer);
-        });
+    request.whenComplete((bytes, error) -> {
+      if (error == null) {
+        call.answered().accept(host);
+        answer.complete(bytes);
+        return;
+      }
+      if (answer.isDone()) {
+        return;
+      }
+      leave(host);
+      Throwable cause = FailureInspector.cause(error);
+      Throwable earlier = Result.ofFailure(cause) instanceof Result.NotOpen ? cause : noService;
+      if (!(cause instanceof RefusedException)) {
+        answer.completeExceptionally(cause);
+      } else if (attempts > 1) {
+        request(call, attempts - 1, earlier, answer);
+      } else {
+        answer.completeExceptionally(earlier != null ? earlier : cause);
+      }
+    });
+    answer.whenComplete((bytes, error) -> {
+      // Even after close, since the member would otherwise keep the caller in its queue.
+      request.cancel(false);
+      ended(answer);
+    });
   }
 
   private synchronized void ended(CompletableFuture<byte[]> answer) {

@@ -127,24 +127,22 @@ public final class RemoteAccess implements StoreAccess {
         pollRouter.request(
             turn.request(StoreService.header(StoreService.TURN, pollRouter.group())),
             TurnRequest.TIMEOUT);
-    request.whenComplete(
-        (bytes, error) -> {
-          TurnReply told = TurnReply.decode(bytes, error);
-          if (told.answer() == TurnRequest.Answer.AGAIN) {
-            // The member may be disconnected from the others.
-            pollRouter.leave(host);
-          }
-          if (turn.shortcut() == TurnRequest.Answer.ADD && told.answer().isTurn()) {
-            allowsAdditions = told.answer() == TurnRequest.Answer.ADD;
-          }
-          answer.complete(told);
-        });
-    answer.whenComplete(
-        (told, error) -> {
-          if (answer.isCancelled()) {
-            request.cancel(false);
-          }
-        });
+    request.whenComplete((bytes, error) -> {
+      TurnReply told = TurnReply.decode(bytes, error);
+      if (told.answer() == TurnRequest.Answer.AGAIN) {
+        // The member may be disconnected from the others.
+        pollRouter.leave(host);
+      }
+      if (turn.shortcut() == TurnRequest.Answer.ADD && told.answer().isTurn()) {
+        allowsAdditions = told.answer() == TurnRequest.Answer.ADD;
+      }
+      answer.complete(told);
+    });
+    answer.whenComplete((told, error) -> {
+      if (answer.isCancelled()) {
+        request.cancel(false);
+      }
+    });
     return answer;
   }
 
@@ -201,12 +199,11 @@ public final class RemoteAccess implements StoreAccess {
     byte[] request = StoreService.header(StoreService.LOG, pollRouter.group()).toByteArray();
     return pollRouter
         .request(request, StoreService.AT_ONCE)
-        .thenApply(
-            bytes -> {
-              long logId = new ByteReader(bytes).varint();
-              lastLogId = logId;
-              return logId;
-            });
+        .thenApply(bytes -> {
+          long logId = new ByteReader(bytes).varint();
+          lastLogId = logId;
+          return logId;
+        });
   }
 
   @Override
@@ -229,14 +226,13 @@ public final class RemoteAccess implements StoreAccess {
     ByteWriter request = StoreService.header(StoreService.LOG, pollRouter.group()).bool(true);
     return pollRouter
         .request(request.toByteArray(), StoreService.AT_ONCE)
-        .thenApply(
-            bytes -> {
-              ByteReader in = new ByteReader(bytes);
-              in.varint();
-              // Members of 0.3.0 answer with the identity alone. The next release deletes this
-              // case.
-              return in.remaining() == 0 ? Optional.empty() : Optional.of(IndexAges.read(in));
-            });
+        .thenApply(bytes -> {
+          ByteReader in = new ByteReader(bytes);
+          in.varint();
+          // Members of 0.3.0 answer with the identity alone. The next release deletes this
+          // case.
+          return in.remaining() == 0 ? Optional.empty() : Optional.of(IndexAges.read(in));
+        });
   }
 
   @Override

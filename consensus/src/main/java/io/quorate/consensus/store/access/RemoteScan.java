@@ -106,19 +106,18 @@ final class RemoteScan {
   private CompletableFuture<Boolean> catchUp(long fromIndex, long toIndex) {
     return client
         .ask(StoreQueryCodec.changes(fromIndex, around), Read.atLeast(toIndex))
-        .thenCompose(
-            answer -> {
-              StoreQueryCodec.Changes changes = StoreQueryCodec.readChanges(answer.bytes());
-              if (changes.gap() > 0) {
-                return CompletableFuture.completedFuture(false);
-              }
-              changes.changes().stream()
-                  .filter(change -> change.index() <= toIndex && covers(change.key()))
-                  .forEach(this::apply);
-              return changes.more() && changes.next() <= toIndex
-                  ? catchUp(changes.next(), toIndex)
-                  : CompletableFuture.completedFuture(true);
-            });
+        .thenCompose(answer -> {
+          StoreQueryCodec.Changes changes = StoreQueryCodec.readChanges(answer.bytes());
+          if (changes.gap() > 0) {
+            return CompletableFuture.completedFuture(false);
+          }
+          changes.changes().stream()
+              .filter(change -> change.index() <= toIndex && covers(change.key()))
+              .forEach(this::apply);
+          return changes.more() && changes.next() <= toIndex
+              ? catchUp(changes.next(), toIndex)
+              : CompletableFuture.completedFuture(true);
+        });
   }
 
   private boolean covers(byte[] key) {

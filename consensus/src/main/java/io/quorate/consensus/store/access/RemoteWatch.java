@@ -140,16 +140,15 @@ final class RemoteWatch implements Registration {
     client
         .ask(StoreQueryCodec.changes(next, filter), Read.atLeast(atLeast))
         .thenAcceptAsync(this::polled, executor)
-        .whenComplete(
-            (done, error) -> {
-              if (error != null
-                  && (FinalFailureClassifier.isFinal(error)
-                      || FinalFailureClassifier.isDenied(error))) {
-                reader.failed(FailureInspector.cause(error));
-              } else if (error != null) {
-                later();
-              }
-            });
+        .whenComplete((done, error) -> {
+          if (error != null
+              && (FinalFailureClassifier.isFinal(error)
+                  || FinalFailureClassifier.isDenied(error))) {
+            reader.failed(FailureInspector.cause(error));
+          } else if (error != null) {
+            later();
+          }
+        });
   }
 
   private void polled(RaftClient.Answer answer) {

@@ -20,11 +20,10 @@ public final class RestoreWrites {
     CompletableFuture<T> result = write.get();
     for (int attempt = 1; attempt < ATTEMPTS; attempt++) {
       result =
-          result.exceptionallyCompose(
-              failure ->
-                  FailureInspector.cause(failure) instanceof RefusedException
-                      ? write.get()
-                      : CompletableFuture.failedFuture(failure));
+          result.exceptionallyCompose(failure ->
+              FailureInspector.cause(failure) instanceof RefusedException
+                  ? write.get()
+                  : CompletableFuture.failedFuture(failure));
     }
     return result;
   }

@@ -91,10 +91,9 @@ public final class StoreBackupStream {
     return Recoverable.Snapshot.of(
         Report.of("index", index),
         out ->
-            threads.use(
-                blocking ->
-                    CompletableFuture.completedFuture(captures)
-                        .thenApplyAsync(contained(all -> writeAll(all, keys, out)), blocking)),
+            threads.use(blocking ->
+                CompletableFuture.completedFuture(captures)
+                    .thenApplyAsync(contained(all -> writeAll(all, keys, out)), blocking)),
         () -> captures.forEach(each -> each.moment().close()));
   }
 
@@ -102,12 +101,10 @@ public final class StoreBackupStream {
   public CompletableFuture<Capture> capture() {
     return access
         .freeze()
-        .thenCompose(
-            now ->
-                presentMillis(now)
-                    .thenApply(
-                        millis ->
-                            new Capture(now, millis, access.environment().clock().wallMillis())));
+        .thenCompose(now ->
+            presentMillis(now)
+                .thenApply(
+                    millis -> new Capture(now, millis, access.environment().clock().wallMillis())));
   }
 
   private CompletableFuture<Long> presentMillis(StoreAccess.Moment now) {
@@ -115,16 +112,15 @@ public final class StoreBackupStream {
       return CompletableFuture.completedFuture(now.timeMillis());
     }
     return StoreQueries.timeMillis(access)
-        .handle(
-            (present, error) -> {
-              if (error == null) {
-                return present.timeMillis();
-              }
-              // A store that accepts no writes, for example because of a full disk, must still be
-              // backed up.
-              log.warn("backup has no log time: values with a time to live may expire late", error);
-              return now.timeMillis();
-            });
+        .handle((present, error) -> {
+          if (error == null) {
+            return present.timeMillis();
+          }
+          // A store that accepts no writes, for example because of a full disk, must still be
+          // backed up.
+          log.warn("backup has no log time: values with a time to live may expire late", error);
+          return now.timeMillis();
+        });
   }
 
   private static long writeAll(List<Capture> captures, UnaryOperator<byte[]> keys, OutputStream out)
@@ -317,15 +313,13 @@ public final class StoreBackupStream {
       Executor blocking) {
     return CompletableFuture.supplyAsync(
             () -> contained(any -> readBlock(blocks, before)).apply(null), blocking)
-        .thenCompose(
-            changes ->
-                changes.isEmpty()
-                    ? CompletableFuture.completedFuture(before)
-                    : put.apply(changes)
-                        .exceptionallyCompose(
-                            error -> interrupted(before, FailureInspector.cause(error)))
-                        .thenCompose(
-                            done -> putAll(blocks, before + changes.size(), put, blocking)));
+        .thenCompose(changes ->
+            changes.isEmpty()
+                ? CompletableFuture.completedFuture(before)
+                : put.apply(changes)
+                    .exceptionallyCompose(
+                        error -> interrupted(before, FailureInspector.cause(error)))
+                    .thenCompose(done -> putAll(blocks, before + changes.size(), put, blocking)));
   }
 
   /** Adds to {@code cause} that earlier blocks have taken effect. */

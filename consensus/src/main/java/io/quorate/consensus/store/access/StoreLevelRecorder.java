@@ -47,15 +47,14 @@ final class StoreLevelRecorder {
     busy = true;
     confirmMembers()
         .thenCompose(all -> machine.replica().submit(CounterAddition.LEVEL_RECORD, Long.MAX_VALUE))
-        .whenComplete(
-            (recorded, failure) -> {
-              if (failure == null) {
-                log.info("counters upgraded group={} level={}", node.group(), LEVEL);
-              } else {
-                log.debug("counters keep the rules of 0.3.0 group={}", node.group(), failure);
-              }
-              scope.execute(() -> scope.schedule(PAUSE_NANOS, () -> busy = false));
-            });
+        .whenComplete((recorded, failure) -> {
+          if (failure == null) {
+            log.info("counters upgraded group={} level={}", node.group(), LEVEL);
+          } else {
+            log.debug("counters keep the rules of 0.3.0 group={}", node.group(), failure);
+          }
+          scope.execute(() -> scope.schedule(PAUSE_NANOS, () -> busy = false));
+        });
   }
 
   private CompletableFuture<Void> confirmMembers() {

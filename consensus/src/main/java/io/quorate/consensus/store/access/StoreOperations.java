@@ -70,17 +70,16 @@ public final class StoreOperations<K, V> extends KeyActionHandler<K, V> {
             new ScanRange(from, to, PAGE_ITEMS, true),
             Read.LINEARIZABLE,
             StoreAccess.Stretch::found)
-        .thenCompose(
-            page -> {
-              if (page.isEmpty()) {
-                return CompletableFuture.completedFuture(null);
-              }
-              for (KeyedRecord item : page) {
-                visitor.accept(keys.decode(item.key()), values.decode(item.record().value()));
-              }
-              byte[] last = page.get(page.size() - 1).key();
-              return visit(Arrays.copyOf(last, last.length + 1), to, visitor);
-            });
+        .thenCompose(page -> {
+          if (page.isEmpty()) {
+            return CompletableFuture.completedFuture(null);
+          }
+          for (KeyedRecord item : page) {
+            visitor.accept(keys.decode(item.key()), values.decode(item.record().value()));
+          }
+          byte[] last = page.get(page.size() - 1).key();
+          return visit(Arrays.copyOf(last, last.length + 1), to, visitor);
+        });
   }
 
   @Override

@@ -56,12 +56,11 @@ public final class StoreQueries {
     long known = knownIndex < presentIndex ? knownIndex : 0;
     return access
         .indexAges()
-        .thenApply(
-            ages -> {
-              long elapsedNanos = access.environment().clock().monotonicNanos() - calledNanos;
-              return ages.map(its -> watchStart(its, known, elapsedNanos))
-                  .orElse(new WatchStart(presentIndex + 1, false));
-            });
+        .thenApply(ages -> {
+          long elapsedNanos = access.environment().clock().monotonicNanos() - calledNanos;
+          return ages.map(its -> watchStart(its, known, elapsedNanos))
+              .orElse(new WatchStart(presentIndex + 1, false));
+        });
   }
 
   /** Writes of an unknown age are reported as a gap, since a listener may already have had them. */
@@ -100,11 +99,10 @@ public final class StoreQueries {
       return asked;
     }
     return asked
-        .handle(
-            (answer, error) ->
-                error == null || FinalFailureClassifier.isHopeless(error) || givenUp.getAsBoolean()
-                    ? result(answer, error)
-                    : repeated(query, givenUp))
+        .handle((answer, error) ->
+            error == null || FinalFailureClassifier.isHopeless(error) || givenUp.getAsBoolean()
+                ? result(answer, error)
+                : repeated(query, givenUp))
         .thenCompose(next -> next);
   }
 

@@ -74,11 +74,10 @@ public final class StoreRecovery implements Recoverable {
                     new ScanRange(from, null, PAGE_ITEMS, true),
                     Read.LINEARIZABLE,
                     StoreAccess.Stretch::found)
-                .thenCompose(
-                    page ->
-                        visitor
-                            .apply(page.stream().filter(item -> chosen.test(item.key())).toList())
-                            .thenApply(done -> after(page))));
+                .thenCompose(page ->
+                    visitor
+                        .apply(page.stream().filter(item -> chosen.test(item.key())).toList())
+                        .thenApply(done -> after(page))));
   }
 
   private static Optional<byte[]> after(List<KeyedRecord> page) {
@@ -147,11 +146,10 @@ public final class StoreRecovery implements Recoverable {
             new ScanRange(new byte[0], null, 1, true),
             Read.LINEARIZABLE,
             StoreAccess.Stretch::index)
-        .thenCompose(
-            before ->
-                new StoreBackupStream(access)
-                    .read(in, selection.apply(arguments), stays)
-                    .thenCompose(count -> deleteUpTo(before, arguments).thenApply(done -> count)));
+        .thenCompose(before ->
+            new StoreBackupStream(access)
+                .read(in, selection.apply(arguments), stays)
+                .thenCompose(count -> deleteUpTo(before, arguments).thenApply(done -> count)));
   }
 
   private CompletableFuture<Void> deleteUpTo(long version, Report arguments) {

@@ -183,13 +183,12 @@ public final class StoreRequestHandler {
     CompletableFuture<byte[]> waiting = service.callers().monitor(request.from());
     EventLoop.Timer timeout =
         scope.schedule(request.remainingNanos(), () -> waiting.complete(null));
-    waiting.whenComplete(
-        (nothing, silence) -> {
-          timeout.cancel();
-          if (silence != null) {
-            request.respond(TurnReply.of(TurnRequest.Answer.AGAIN).encode());
-          }
-        });
+    waiting.whenComplete((nothing, silence) -> {
+      timeout.cancel();
+      if (silence != null) {
+        request.respond(TurnReply.of(TurnRequest.Answer.AGAIN).encode());
+      }
+    });
     WaitQueues.Caller caller =
         new WaitQueues.Caller() {
           @Override
@@ -238,16 +237,15 @@ public final class StoreRequestHandler {
     if (turn.size() > 1) {
       cancelWhenGone(answer, caller);
     }
-    answer.whenComplete(
-        (bytes, error) -> {
-          passedOn.remove(answer);
-          TurnReply told = TurnReply.decode(bytes, error);
-          if (told.answer().isTurn() && caller.isGone()) {
-            declineAt(leader, turn);
-          } else {
-            caller.answer(told);
-          }
-        });
+    answer.whenComplete((bytes, error) -> {
+      passedOn.remove(answer);
+      TurnReply told = TurnReply.decode(bytes, error);
+      if (told.answer().isTurn() && caller.isGone()) {
+        declineAt(leader, turn);
+      } else {
+        caller.answer(told);
+      }
+    });
   }
 
   /** Withdraws a forwarded request of a caller that is gone, since it may hold up others. */
@@ -262,10 +260,9 @@ public final class StoreRequestHandler {
   /** Offers a lock that this process has released to the next caller. Thread-safe. */
   CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released) {
     CompletableFuture<Boolean> future = new CompletableFuture<>();
-    scope.execute(
-        () ->
-            handovers.handOver(
-                key, released, true, taken -> scope.execute(() -> future.complete(taken))));
+    scope.execute(() ->
+        handovers.handOver(
+            key, released, true, taken -> scope.execute(() -> future.complete(taken))));
     return future;
   }
 
@@ -304,20 +301,19 @@ public final class StoreRequestHandler {
 
   /** Declines a turn that the caller does not use. Thread-safe. */
   public void decline(TurnRequest turn, boolean mayPassOn) {
-    scope.execute(
-        () -> {
-          RaftStatus status = node.status();
-          if (status.role() == Role.LEADER) {
-            withState(
-                replica ->
-                    replica
-                        .waitQueues()
-                        .decline(turn.resource(), turn.id(), replica.records(), scope.nowNanos()),
-                () -> {});
-          } else if (mayPassOn) {
-            status.leader().ifPresent(leader -> declineAt(leader, turn));
-          }
-        });
+    scope.execute(() -> {
+      RaftStatus status = node.status();
+      if (status.role() == Role.LEADER) {
+        withState(
+            replica ->
+                replica
+                    .waitQueues()
+                    .decline(turn.resource(), turn.id(), replica.records(), scope.nowNanos()),
+            () -> {});
+      } else if (mayPassOn) {
+        status.leader().ifPresent(leader -> declineAt(leader, turn));
+      }
+    });
   }
 
   private void declineAt(NodeId leader, TurnRequest turn) {
@@ -447,15 +443,14 @@ public final class StoreRequestHandler {
               return true;
             },
             Read.LOCAL)
-        .whenComplete(
-            (done, error) -> {
-              if (error != null) {
-                if (!(error instanceof OperationException)) {
-                  log.error("request to a store failed group={}", id, error);
-                }
-                scope.execute(stopped);
-              }
-            });
+        .whenComplete((done, error) -> {
+          if (error != null) {
+            if (!(error instanceof OperationException)) {
+              log.error("request to a store failed group={}", id, error);
+            }
+            scope.execute(stopped);
+          }
+        });
   }
 
   StoreRights rights() {

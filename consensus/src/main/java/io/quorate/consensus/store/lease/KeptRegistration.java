@@ -103,17 +103,16 @@ public final class KeptRegistration implements Registration {
   /** Deletes the value; completes when it has been deleted. */
   private CompletableFuture<Void> end() {
     CompletableFuture<Void> deleted = new CompletableFuture<>();
-    scope.execute(
-        () -> {
-          closed = true;
-          if (waiting != null) {
-            waiting.cancel(false);
-          }
-          if (kept != null) {
-            kept.close();
-          }
-          LeaseHandoffWait.of(kept).whenComplete((nothing, failure) -> deleted.complete(null));
-        });
+    scope.execute(() -> {
+      closed = true;
+      if (waiting != null) {
+        waiting.cancel(false);
+      }
+      if (kept != null) {
+        kept.close();
+      }
+      LeaseHandoffWait.of(kept).whenComplete((nothing, failure) -> deleted.complete(null));
+    });
     return LeaseHandoffWait.limit(environment, deleted);
   }
 }

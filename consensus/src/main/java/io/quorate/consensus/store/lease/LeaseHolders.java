@@ -54,40 +54,37 @@ final class LeaseHolders {
     CallingThread closing = CallingThread.current();
     // A thread that blocks until the end cannot close its own locks.
     boolean blocks = BlockingWaitGuard.areAllowed(environment);
-    return work.thenCompose(
-        ended ->
-            FutureCombinators.all(
-                open().entrySet().stream()
-                    .filter(each -> !(blocks && each.getValue().thread().equals(closing)))
-                    .map(each -> drain(each.getKey(), stopNanos, undisturbedNanos / REACTION_PART))
-                    .toList()));
+    return work.thenCompose(ended ->
+        FutureCombinators.all(
+            open().entrySet().stream()
+                .filter(each -> !(blocks && each.getValue().thread().equals(closing)))
+                .map(each -> drain(each.getKey(), stopNanos, undisturbedNanos / REACTION_PART))
+                .toList()));
   }
 
   private CompletableFuture<Void> drain(LeaseRenewal lease, long stopNanos, long reactionNanos) {
     long leftNanos = Math.max(0, stopNanos - environment.clock().monotonicNanos());
     return LeaseHandoffWait.limit(environment, lease.stopped(), leftNanos)
-        .thenCompose(
-            due -> {
-              lease.requestStop();
-              return lease.isLossWatched()
-                  ? LeaseHandoffWait.limit(environment, lease.stopped(), reactionNanos)
-                  : lease.stopped();
-            });
+        .thenCompose(due -> {
+          lease.requestStop();
+          return lease.isLossWatched()
+              ? LeaseHandoffWait.limit(environment, lease.stopped(), reactionNanos)
+              : lease.stopped();
+        });
   }
 
   /** Notifies the remaining holders that their leases are no longer renewed. */
   void abandon() {
     open()
-        .forEach(
-            (lease, holder) -> {
-              if (!lease.isDeletedAtClose()) {
-                lease.requestStop();
-                log.warn(
-                    "store closes before a holder, whose lease is left to expire name={} ttl={}",
-                    holder.name(),
-                    lease.ttl());
-              }
-            });
+        .forEach((lease, holder) -> {
+          if (!lease.isDeletedAtClose()) {
+            lease.requestStop();
+            log.warn(
+                "store closes before a holder, whose lease is left to expire name={} ttl={}",
+                holder.name(),
+                lease.ttl());
+          }
+        });
   }
 
   private synchronized Map<LeaseRenewal, Holder> open() {

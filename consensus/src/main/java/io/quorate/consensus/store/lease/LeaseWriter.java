@@ -88,11 +88,10 @@ public final class LeaseWriter {
         result ->
             access
                 .logId()
-                .thenCompose(
-                    present ->
-                        present == logId && !conditions.isEmpty()
-                            ? notTaken(result)
-                            : write(conditions, present)));
+                .thenCompose(present ->
+                    present == logId && !conditions.isEmpty()
+                        ? notTaken(result)
+                        : write(conditions, present)));
   }
 
   private static CompletableFuture<Attempt<Kept>> notTaken(StoreResult result) {
@@ -107,11 +106,10 @@ public final class LeaseWriter {
     long givenNanos = access.environment().clock().monotonicNanos();
     return access
         .submit(command, Function.identity())
-        .thenCompose(
-            result ->
-                result.held()
-                    ? CompletableFuture.completedFuture(keep(command, result.version(), givenNanos))
-                    : notWritten.apply(result));
+        .thenCompose(result ->
+            result.held()
+                ? CompletableFuture.completedFuture(keep(command, result.version(), givenNanos))
+                : notWritten.apply(result));
   }
 
   private Attempt<Kept> keep(StoreCommand command, long version, long givenNanos) {

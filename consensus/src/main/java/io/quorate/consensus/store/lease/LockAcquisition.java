@@ -124,18 +124,16 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
 
   public CompletableFuture<Optional<T>> begin() {
     claim.whenAbandoned(() -> scope.execute(this::giveUp));
-    claim.whenAttended(
-        () -> {
-          if (suspended) {
-            scope.execute(this::resume);
-          }
-        });
-    scope.execute(
-        () -> {
-          long waitNanos = turn.patient() ? deadlineNanos - scope.nowNanos() : CHECK_NANOS;
-          deadline = scope.schedule(Math.max(0, waitNanos), this::checkStore);
-          ask();
-        });
+    claim.whenAttended(() -> {
+      if (suspended) {
+        scope.execute(this::resume);
+      }
+    });
+    scope.execute(() -> {
+      long waitNanos = turn.patient() ? deadlineNanos - scope.nowNanos() : CHECK_NANOS;
+      deadline = scope.schedule(Math.max(0, waitNanos), this::checkStore);
+      ask();
+    });
     return claim;
   }
 

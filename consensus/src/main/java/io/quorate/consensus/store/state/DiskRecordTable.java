@@ -232,9 +232,8 @@ final class DiskRecordTable implements RecordTable {
     return records
         .reclaim()
         .thenCombine(expiries.reclaim(), Boolean::logicalOr)
-        .thenCompose(
-            replaced ->
-                replaced ? CompletableFuture.completedFuture(true) : folder.awaitsSnapshot());
+        .thenCompose(replaced ->
+            replaced ? CompletableFuture.completedFuture(true) : folder.awaitsSnapshot());
   }
 
   @Override

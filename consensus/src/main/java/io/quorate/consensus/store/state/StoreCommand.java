@@ -290,10 +290,9 @@ public record StoreCommand(
   private boolean renews(StoreMutation change) {
     return change.ttlMillis() != 0
         && conditions.stream()
-            .anyMatch(
-                condition ->
-                    condition.kind() == KeyCondition.Kind.VERSION
-                        && Arrays.equals(condition.key(), change.key()));
+            .anyMatch(condition ->
+                condition.kind() == KeyCondition.Kind.VERSION
+                    && Arrays.equals(condition.key(), change.key()));
   }
 
   private static List<KeyCondition> readConditions(ByteReader in) {

@@ -168,14 +168,13 @@ public final class StoreMachine
     folder =
         replica
             .files()
-            .map(
-                files ->
-                    new RunFolder(
-                        files,
-                        replica.directory(),
-                        executor.orElse(replica.writer()),
-                        replica.writer(),
-                        replica.environment().random("runs/" + replica.group())::nextLong));
+            .map(files ->
+                new RunFolder(
+                    files,
+                    replica.directory(),
+                    executor.orElse(replica.writer()),
+                    replica.writer(),
+                    replica.environment().random("runs/" + replica.group())::nextLong));
     folder.ifPresent(files -> files.onDamage(replica::damaged));
     Environment environment = replica.environment();
     records =

@@ -61,16 +61,15 @@ final class StoreSnapshot {
     DataOutputStream data = begin(out, RECORDS, header);
     ByteWriter block = new ByteWriter();
     // In the order of the keys: equal states have equal bytes. For a record, see Record.CODEC.
-    records.visitEncoded(
-        (key, record) -> {
-          copy(key, key.remaining(), block.int8(1));
-          copy(record, record.varint(record.remaining(), "value"), block);
-          block.int64(record.varint()).int64(record.varint());
-          if (block.size() >= BLOCK_BYTES) {
-            data.write(block.array(), 0, block.size());
-            block.clear();
-          }
-        });
+    records.visitEncoded((key, record) -> {
+      copy(key, key.remaining(), block.int8(1));
+      copy(record, record.varint(record.remaining(), "value"), block);
+      block.int64(record.varint()).int64(record.varint());
+      if (block.size() >= BLOCK_BYTES) {
+        data.write(block.array(), 0, block.size());
+        block.clear();
+      }
+    });
     block.int8(0);
     data.write(block.array(), 0, block.size());
   }

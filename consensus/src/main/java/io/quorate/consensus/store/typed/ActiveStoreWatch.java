@@ -60,11 +60,10 @@ public final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReade
     }
     // All changes of another log are new to the watcher, which first receives a gap.
     StoreQueries.position(access, this::isClosed)
-        .thenApply(
-            now ->
-                fromIndex > now.index() + 1 || knownLog.orElse(now.logId()) != now.logId()
-                    ? 0
-                    : fromIndex)
+        .thenApply(now ->
+            fromIndex > now.index() + 1 || knownLog.orElse(now.logId()) != now.logId()
+                ? 0
+                : fromIndex)
         .whenComplete(this::begin);
     return this;
   }
@@ -78,12 +77,11 @@ public final class ActiveStoreWatch implements StoreWatch, StoreAccess.PageReade
   /** See {@link StoreQueries#watchStart}. */
   public ActiveStoreWatch beginSince(long calledNanos, long knownIndex) {
     StoreQueries.watchStart(access, calledNanos, knownIndex, this::isClosed)
-        .thenApply(
-            start -> {
-              firstGapEnd = start.complete() ? 0 : start.index();
-              // A watch from index 0 begins with a gap.
-              return start.complete() ? start.index() : 0;
-            })
+        .thenApply(start -> {
+          firstGapEnd = start.complete() ? 0 : start.index();
+          // A watch from index 0 begins with a gap.
+          return start.complete() ? start.index() : 0;
+        })
         .whenComplete(this::begin);
     return this;
   }

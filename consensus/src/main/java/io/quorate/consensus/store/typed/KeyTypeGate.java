@@ -74,16 +74,14 @@ public final class KeyTypeGate {
       return CompletableFuture.failedFuture(new RefusedException(known.get()));
     }
     return call.get()
-        .thenCompose(
-            result ->
-                orSecondVerdict(verdict, mode)
-                    .thenApply(
-                        found -> {
-                          if (found.isPresent()) {
-                            throw failure.apply(found.get());
-                          }
-                          return result;
-                        }));
+        .thenCompose(result ->
+            orSecondVerdict(verdict, mode)
+                .thenApply(found -> {
+                  if (found.isPresent()) {
+                    throw failure.apply(found.get());
+                  }
+                  return result;
+                }));
   }
 
   /**
@@ -94,11 +92,10 @@ public final class KeyTypeGate {
       CompletableFuture<Optional<String>> first, Read mode) {
     return first
         .exceptionallyCompose(unread -> verdict(mode))
-        .exceptionally(
-            unread -> {
-              log.debug("key type not checked codec={}", keys, unread);
-              return Optional.empty();
-            });
+        .exceptionally(unread -> {
+          log.debug("key type not checked codec={}", keys, unread);
+          return Optional.empty();
+        });
   }
 
   private synchronized CompletableFuture<Optional<String>> verdict(Read mode) {

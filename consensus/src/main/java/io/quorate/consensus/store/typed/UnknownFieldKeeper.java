@@ -77,19 +77,18 @@ public final class UnknownFieldKeeper {
         known != null && known.version == version && Arrays.equals(known.key, key)
             ? CompletableFuture.completedFuture(Optional.of(new Versioned<>(known.value, version)))
             : read.get();
-    return former.handle(
-        (found, failure) -> {
-          if (failure != null) {
-            throw new RefusedException(
-                "the value to replace was not read: " + FailureInspector.reason(failure),
-                FailureInspector.cause(failure));
-          }
-          // With another version, the write fails its condition.
-          return found
-              .filter(its -> its.version() == version)
-              .map(its -> merge(its.value(), next))
-              .orElse(next);
-        });
+    return former.handle((found, failure) -> {
+      if (failure != null) {
+        throw new RefusedException(
+            "the value to replace was not read: " + FailureInspector.reason(failure),
+            FailureInspector.cause(failure));
+      }
+      // With another version, the write fails its condition.
+      return found
+          .filter(its -> its.version() == version)
+          .map(its -> merge(its.value(), next))
+          .orElse(next);
+    });
   }
 
   /**

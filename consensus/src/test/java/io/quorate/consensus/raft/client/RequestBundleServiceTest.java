@@ -98,12 +98,10 @@ class RequestBundleServiceTest {
             PeerChannel.open(client, "single", loop, Handler.NONE),
             bundles);
     List<CompletableFuture<byte[]>> answers = new ArrayList<>();
-    loop.execute(
-        () ->
-            Arrays.stream(kibibytes)
-                .forEach(
-                    size ->
-                        answers.add(reads.request(MEMBER, new byte[] {(byte) size}, 0, LIMIT))));
+    loop.execute(() ->
+        Arrays.stream(kibibytes)
+            .forEach(
+                size -> answers.add(reads.request(MEMBER, new byte[] {(byte) size}, 0, LIMIT))));
     sim.run(Duration.ofSeconds(1));
     return answers.stream().map(answer -> sim.await(answer, LIMIT).length >> 10).toList();
   }

@@ -76,15 +76,14 @@ class RaftDriverTest {
 
       driver
           .scope()
-          .execute(
-              () ->
-                  driver
-                      .forwarder()
-                      .send(
-                          self,
-                          List.of(emptyConfiguration),
-                          List.of(completion),
-                          Duration.ofSeconds(1)));
+          .execute(() ->
+              driver
+                  .forwarder()
+                  .send(
+                      self,
+                      List.of(emptyConfiguration),
+                      List.of(completion),
+                      Duration.ofSeconds(1)));
       simulation.runUntil(driver.state()::isStopped, LIMIT);
 
       assertThat(failures).singleElement().isInstanceOf(RefusedException.class);

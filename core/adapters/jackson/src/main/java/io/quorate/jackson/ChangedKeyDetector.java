@@ -30,10 +30,8 @@ record ChangedKeyDetector(JsonMapper mapper, JavaType type) {
     JsonMapper complete =
         mapper
             .rebuild()
-            .changeDefaultPropertyInclusion(
-                all ->
-                    JsonInclude.Value.construct(
-                        JsonInclude.Include.ALWAYS, JsonInclude.Include.ALWAYS))
+            .changeDefaultPropertyInclusion(all ->
+                JsonInclude.Value.construct(JsonInclude.Include.ALWAYS, JsonInclude.Include.ALWAYS))
             .build();
     return mapper.readTree(complete.writerFor(type).writeValueAsBytes(key));
   }
@@ -48,10 +46,9 @@ record ChangedKeyDetector(JsonMapper mapper, JavaType type) {
     }
     boolean hasUnknown = !known.propertyNames().containsAll(stored.propertyNames());
     return known.properties().stream()
-        .allMatch(
-            field ->
-                stored.has(field.getKey())
-                    ? hasOnlyNewerFields(stored.get(field.getKey()), field.getValue())
-                    : field.getValue().isNull() && !hasUnknown);
+        .allMatch(field ->
+            stored.has(field.getKey())
+                ? hasOnlyNewerFields(stored.get(field.getKey()), field.getValue())
+                : field.getValue().isNull() && !hasUnknown);
   }
 }

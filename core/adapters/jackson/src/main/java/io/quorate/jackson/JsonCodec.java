@@ -120,10 +120,8 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
         .enable(SerializationFeature.FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY)
         // The JDK's text for some doubles differs between its versions.
         .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
-        .changeDefaultPropertyInclusion(
-            all ->
-                JsonInclude.Value.construct(
-                    JsonInclude.Include.NON_ABSENT, JsonInclude.Include.ALWAYS))
+        .changeDefaultPropertyInclusion(all ->
+            JsonInclude.Value.construct(JsonInclude.Include.NON_ABSENT, JsonInclude.Include.ALWAYS))
         .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
         .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
         .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)

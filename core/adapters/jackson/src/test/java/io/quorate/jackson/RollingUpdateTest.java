@@ -86,11 +86,10 @@ class RollingUpdateTest {
     await(old.sharded.compareAndSet("ada", unread, new OldAccount(2))).orElseThrow();
     await(old.sharded.update("ada", found -> new OldAccount(found.orElseThrow().logins + 1)));
     await(
-        old.sharded.transact(
-            its ->
-                its.get("ada")
-                    .thenAccept(
-                        found -> its.put("ada", new OldAccount(found.orElseThrow().logins + 1)))));
+        old.sharded.transact(its ->
+            its.get("ada")
+                .thenAccept(
+                    found -> its.put("ada", new OldAccount(found.orElseThrow().logins + 1)))));
 
     assertThat(await(updated.sharded.get("ada")).orElseThrow().value())
         .isEqualTo(new Account(4, true));
@@ -169,11 +168,8 @@ class RollingUpdateTest {
     Team team = new Team(List.of(new Account(1, true)));
     long version = await(teams.put("red", team));
 
-    assertThatThrownBy(
-            () ->
-                await(
-                    oldTeams.compareAndSet(
-                        "red", version, new OldTeam(List.of(new OldAccount(2))))))
+    assertThatThrownBy(() ->
+            await(oldTeams.compareAndSet("red", version, new OldTeam(List.of(new OldAccount(2))))))
         .hasCauseInstanceOf(RefusedException.class)
         .hasMessageContaining("blocked");
     assertThat(await(teams.get("red")).orElseThrow().value()).isEqualTo(team);

@@ -99,16 +99,14 @@ final class ConsumerGroupAdmin {
     Set<TopicPartition> fresh = new HashSet<>();
     Set<TopicPartition> compacted = new HashSet<>();
     Set<TopicPartition> added = new HashSet<>();
-    all.forEach(
-        (topic, options) -> {
-          List<TopicPartition> of = topics.partitions(topic);
-          List<TopicPartition> without =
-              of.stream().filter(each -> known.get(each) == null).toList();
-          (without.size() < of.size() ? added : fresh).addAll(without);
-          if (options.retention().compacted()) {
-            compacted.addAll(without);
-          }
-        });
+    all.forEach((topic, options) -> {
+      List<TopicPartition> of = topics.partitions(topic);
+      List<TopicPartition> without = of.stream().filter(each -> known.get(each) == null).toList();
+      (without.size() < of.size() ? added : fresh).addAll(without);
+      if (options.retention().compacted()) {
+        compacted.addAll(without);
+      }
+    });
     Map<TopicPartition, Long> first = new HashMap<>();
     if (!fresh.isEmpty()) {
       fresh.forEach(each -> first.put(each, LATER));
@@ -123,12 +121,11 @@ final class ConsumerGroupAdmin {
   /** Stores positions of {@code group}; returns false if it has members. */
   private boolean store(String group, Map<TopicPartition, Long> places) {
     Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
-    places.forEach(
-        (where, next) -> {
-          if (next != LATER) {
-            offsets.put(where, new OffsetAndMetadata(next));
-          }
-        });
+    places.forEach((where, next) -> {
+      if (next != LATER) {
+        offsets.put(where, new OffsetAndMetadata(next));
+      }
+    });
     if (offsets.isEmpty()) {
       return true;
     }
@@ -287,37 +284,34 @@ final class ConsumerGroupAdmin {
     Map<String, KafkaFuture<ConsumerGroupDescription>> described =
         clients.admin().describeConsumerGroups(ids).describedGroups();
     List<TopicStatus> told = new ArrayList<>();
-    all.forEach(
-        (topic, options) -> {
-          List<TopicPartition> of = topics.partitions(topic);
-          if (of.stream().noneMatch(ends::containsKey) && of.stream().anyMatch(topics::isOnline)) {
-            // Deleted in the meantime.
-            return;
-          }
-          List<TopicStatus.Stored> stored = new ArrayList<>();
+    all.forEach((topic, options) -> {
+      List<TopicPartition> of = topics.partitions(topic);
+      if (of.stream().noneMatch(ends::containsKey) && of.stream().anyMatch(topics::isOnline)) {
+        // Deleted in the meantime.
+        return;
+      }
+      List<TopicStatus.Stored> stored = new ArrayList<>();
+      for (TopicPartition each : of) {
+        long from = first.getOrDefault(each, 0L);
+        long to = ends.getOrDefault(each, from);
+        stored.add(new TopicStatus.Stored(from, to, to - from, bytes.getOrDefault(each, 0L)));
+      }
+      SortedMap<String, GroupStatus> known = new TreeMap<>();
+      groups.forEach((id, places) -> {
+        if (of.stream().anyMatch(each -> places.get(each) != null)) {
+          List<GroupStatus.Position> positions = new ArrayList<>();
           for (TopicPartition each : of) {
-            long from = first.getOrDefault(each, 0L);
-            long to = ends.getOrDefault(each, from);
-            stored.add(new TopicStatus.Stored(from, to, to - from, bytes.getOrDefault(each, 0L)));
+            OffsetAndMetadata place = places.get(each);
+            long next = place == null ? first.getOrDefault(each, 0L) : place.offset();
+            long lag = Math.max(0, ends.getOrDefault(each, next) - next);
+            positions.add(new GroupStatus.Position(next, lag, 0));
           }
-          SortedMap<String, GroupStatus> known = new TreeMap<>();
-          groups.forEach(
-              (id, places) -> {
-                if (of.stream().anyMatch(each -> places.get(each) != null)) {
-                  List<GroupStatus.Position> positions = new ArrayList<>();
-                  for (TopicPartition each : of) {
-                    OffsetAndMetadata place = places.get(each);
-                    long next = place == null ? first.getOrDefault(each, 0L) : place.offset();
-                    long lag = Math.max(0, ends.getOrDefault(each, next) - next);
-                    positions.add(new GroupStatus.Position(next, lag, 0));
-                  }
-                  int members = members(described.get(id));
-                  known.put(
-                      topics.names().inside(id).orElseThrow(), new GroupStatus(members, positions));
-                }
-              });
-          told.add(new TopicStatus(topic, options, stored, known));
-        });
+          int members = members(described.get(id));
+          known.put(topics.names().inside(id).orElseThrow(), new GroupStatus(members, positions));
+        }
+      });
+      told.add(new TopicStatus(topic, options, stored, known));
+    });
     return told;
   }
 
@@ -376,15 +370,12 @@ final class ConsumerGroupAdmin {
     topics
         .get(clients.admin().describeLogDirs(brokers).allDescriptions())
         .values()
-        .forEach(
-            directories ->
-                directories
-                    .values()
-                    .forEach(
-                        each ->
-                            each.replicaInfos()
-                                .forEach(
-                                    (where, log) -> bytes.merge(where, log.size(), Math::max))));
+        .forEach(directories ->
+            directories
+                .values()
+                .forEach(each ->
+                    each.replicaInfos()
+                        .forEach((where, log) -> bytes.merge(where, log.size(), Math::max))));
     return bytes;
   }
 

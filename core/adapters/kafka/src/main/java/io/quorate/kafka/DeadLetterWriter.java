@@ -56,13 +56,12 @@ final class DeadLetterWriter {
     CompletableFuture<Void> exists =
         named.isPresent() ? CompletableFuture.allOf() : bus.createDeadLetters(part.topic);
     exists
-        .thenCompose(
-            created ->
-                bus.outbox()
-                    .send(
-                        letters,
-                        item.bytes,
-                        (name, options) -> KafkaRecordMapper.deadLetter(name, turn.record(), why)))
+        .thenCompose(created ->
+            bus.outbox()
+                .send(
+                    letters,
+                    item.bytes,
+                    (name, options) -> KafkaRecordMapper.deadLetter(name, turn.record(), why)))
         .whenComplete((receipt, failure) -> stored(item, letters, failure));
   }
 

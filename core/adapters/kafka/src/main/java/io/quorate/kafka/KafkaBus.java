@@ -241,15 +241,14 @@ public final class KafkaBus implements MessageBus {
       return future;
     }
     try {
-      admin.execute(
-          () -> {
-            try {
-              complete(future, task.call(), null);
-            } catch (Throwable e) {
-              // An Error, too: another version of the client may lack a class.
-              complete(future, null, KafkaExceptionMapper.of("Kafka has failed", e));
-            }
-          });
+      admin.execute(() -> {
+        try {
+          complete(future, task.call(), null);
+        } catch (Throwable e) {
+          // An Error, too: another version of the client may lack a class.
+          complete(future, null, KafkaExceptionMapper.of("Kafka has failed", e));
+        }
+      });
     } catch (RejectedExecutionException e) {
       future.completeExceptionally(new RefusedException("environment is closed", e));
     }
@@ -273,20 +272,18 @@ public final class KafkaBus implements MessageBus {
   public CompletableFuture<Void> create(String topic, TopicOptions wish) {
     TopicPattern.requireTopic(topic);
     Objects.requireNonNull(wish, "options");
-    return onAdmin(
-        () -> {
-          topics.create(topic, wish);
-          return null;
-        });
+    return onAdmin(() -> {
+      topics.create(topic, wish);
+      return null;
+    });
   }
 
   /** Creates the default dead-letter topic of {@code source} if it is missing. */
   CompletableFuture<Void> createDeadLetters(String source) {
-    return onAdmin(
-        () -> {
-          topics.createDeadLetters(source);
-          return null;
-        });
+    return onAdmin(() -> {
+      topics.createDeadLetters(source);
+      return null;
+    });
   }
 
   @Override
@@ -371,22 +368,20 @@ public final class KafkaBus implements MessageBus {
   public CompletableFuture<Void> createGroup(String topic, String group, StartPosition start) {
     TopicPattern one = TopicPattern.of(TopicPattern.requireTopic(topic));
     Objects.requireNonNull(start, "start");
-    return onAdmin(
-        () -> {
-          groups.create(one, group, start, wallMillis());
-          return null;
-        });
+    return onAdmin(() -> {
+      groups.create(one, group, start, wallMillis());
+      return null;
+    });
   }
 
   @Override
   public CompletableFuture<Void> dropGroup(String topic, String group) {
     TopicPattern.requireTopic(topic);
     Objects.requireNonNull(group, "group");
-    return onAdmin(
-        () -> {
-          groups.drop(topic, group);
-          return null;
-        });
+    return onAdmin(() -> {
+      groups.drop(topic, group);
+      return null;
+    });
   }
 
   @Override
@@ -423,21 +418,19 @@ public final class KafkaBus implements MessageBus {
     phase = Phase.ENDING_SUBSCRIPTIONS;
     requests.close();
     end(List.copyOf(readers))
-        .thenCompose(
-            over -> {
-              phase = Phase.CLOSED;
-              return outbox.whenEmpty();
-            })
+        .thenCompose(over -> {
+          phase = Phase.CLOSED;
+          return outbox.whenEmpty();
+        })
         .thenRunAsync(topics::close, admin)
-        .whenComplete(
-            (over, failure) -> {
-              names.release(name);
-              if (failure == null) {
-                ending.complete(null);
-              } else {
-                ending.completeExceptionally(failure);
-              }
-            });
+        .whenComplete((over, failure) -> {
+          names.release(name);
+          if (failure == null) {
+            ending.complete(null);
+          } else {
+            ending.completeExceptionally(failure);
+          }
+        });
     return ending;
   }
 

@@ -56,21 +56,19 @@ final class KafkaRequestClient {
             });
     future.whenComplete((answer, failure) -> timer.cancel());
     answers()
-        .thenCompose(
-            reads ->
-                !waiting.containsKey(id)
-                    ? CompletableFuture.completedFuture(null)
-                    : bus.outbox()
-                        .publish(
-                            topic,
-                            message,
-                            Map.of(KafkaRecordMapper.ASKER, asker, KafkaRecordMapper.ID, id)))
-        .whenComplete(
-            (stored, failure) -> {
-              if (failure != null) {
-                fail(id, KafkaExceptionMapper.of("request was not sent", failure));
-              }
-            });
+        .thenCompose(reads ->
+            !waiting.containsKey(id)
+                ? CompletableFuture.completedFuture(null)
+                : bus.outbox()
+                    .publish(
+                        topic,
+                        message,
+                        Map.of(KafkaRecordMapper.ASKER, asker, KafkaRecordMapper.ID, id)))
+        .whenComplete((stored, failure) -> {
+          if (failure != null) {
+            fail(id, KafkaExceptionMapper.of("request was not sent", failure));
+          }
+        });
     return future;
   }
 
@@ -106,13 +104,12 @@ final class KafkaRequestClient {
   private void checkTopic() {
     if (checking.compareAndSet(false, true)) {
       bus.onAdmin(() -> bus.topics().mayExist(ANSWERS, Duration.ofSeconds(1)))
-          .whenComplete(
-              (exists, failure) -> {
-                if (failure == null && !exists) {
-                  unsubscribe();
-                }
-                checking.set(false);
-              });
+          .whenComplete((exists, failure) -> {
+            if (failure == null && !exists) {
+              unsubscribe();
+            }
+            checking.set(false);
+          });
     }
   }
 

@@ -316,31 +316,30 @@ final class KafkaSubscription implements Subscription {
   /** Handles messages that were deleted before they were read, or a topic that was replaced. */
   private void overtaken(Map<TopicPartition, Long> places) {
     Map<TopicPartition, Long> first = consumer.beginningOffsets(places.keySet());
-    places.forEach(
-        (where, from) -> {
-          long to = first.get(where);
-          if (from > to) {
-            buffer.restart(where);
-          }
-          buffer.jump(where, to);
-          Gap gap =
-              from < to
-                  ? new Gap(
-                      bus.topics().names().shown(where),
-                      where.partition(),
-                      from,
-                      to,
-                      Gap.Reason.RETENTION)
-                  : new Gap(
-                      bus.topics().names().shown(where),
-                      where.partition(),
-                      from,
-                      Long.MAX_VALUE,
-                      Gap.Reason.BROKER_LOST);
-          log.warn("subscriber has missed messages gap={}", gap);
-          dispatcher.tell("onGap", subscriber -> subscriber.onGap(gap));
-          consumer.seek(where, to);
-        });
+    places.forEach((where, from) -> {
+      long to = first.get(where);
+      if (from > to) {
+        buffer.restart(where);
+      }
+      buffer.jump(where, to);
+      Gap gap =
+          from < to
+              ? new Gap(
+                  bus.topics().names().shown(where),
+                  where.partition(),
+                  from,
+                  to,
+                  Gap.Reason.RETENTION)
+              : new Gap(
+                  bus.topics().names().shown(where),
+                  where.partition(),
+                  from,
+                  Long.MAX_VALUE,
+                  Gap.Reason.BROKER_LOST);
+      log.warn("subscriber has missed messages gap={}", gap);
+      dispatcher.tell("onGap", subscriber -> subscriber.onGap(gap));
+      consumer.seek(where, to);
+    });
   }
 
   /** Without a group: begins with topics and partitions that are not read yet. */
@@ -350,22 +349,20 @@ final class KafkaSubscription implements Subscription {
     Set<TopicPartition> compacted = new HashSet<>();
     Map<TopicPartition, UnsettledMessageBuffer.Part> fresh = new HashMap<>();
     Map<String, TopicOptions> topics = bus.topics().readBy(pattern);
-    topics.forEach(
-        (topic, known) -> {
-          for (TopicPartition where : bus.topics().partitions(topic)) {
-            if (!bus.topics().isOnline(where)) {
-              if (!ready.isDone()) {
-                late.add(where);
-              }
-            } else if (which.test(where) && !all.contains(where)) {
-              fresh.put(
-                  where, new UnsettledMessageBuffer.Part(where, topic, 1, known.redelivery()));
-              if (known.retention().compacted()) {
-                compacted.add(where);
-              }
-            }
+    topics.forEach((topic, known) -> {
+      for (TopicPartition where : bus.topics().partitions(topic)) {
+        if (!bus.topics().isOnline(where)) {
+          if (!ready.isDone()) {
+            late.add(where);
           }
-        });
+        } else if (which.test(where) && !all.contains(where)) {
+          fresh.put(where, new UnsettledMessageBuffer.Part(where, topic, 1, known.redelivery()));
+          if (known.retention().compacted()) {
+            compacted.add(where);
+          }
+        }
+      }
+    });
     if (fresh.isEmpty()) {
       return;
     }

@@ -220,10 +220,9 @@ final class KafkaTopicCatalog implements AutoCloseable {
             .toList();
     if (!old.isEmpty()) {
       count(old)
-          .forEach(
-              (topic, partitions) ->
-                  known.computeIfPresent(
-                      topic, (name, there) -> there.withPartitions(Math.min(1_024, partitions))));
+          .forEach((topic, partitions) ->
+              known.computeIfPresent(
+                  topic, (name, there) -> there.withPartitions(Math.min(1_024, partitions))));
     }
   }
 
@@ -286,14 +285,13 @@ final class KafkaTopicCatalog implements AutoCloseable {
             .admin()
             .describeConfigs(counted.keySet().stream().map(this::resource).toList())
             .values();
-    counted.forEach(
-        (topic, count) ->
-            known.put(
-                topic,
-                TopicConfigMapper.merge(
-                    declared.find(topic).orElse(KafkaBus.topicOptions()),
-                    count,
-                    settings(settings.get(resource(topic))))));
+    counted.forEach((topic, count) ->
+        known.put(
+            topic,
+            TopicConfigMapper.merge(
+                declared.find(topic).orElse(KafkaBus.topicOptions()),
+                count,
+                settings(settings.get(resource(topic))))));
   }
 
   private ConfigResource resource(String topic) {

@@ -49,14 +49,13 @@ final class ReadyQueue {
   }
 
   void removeItems(Predicate<UnsettledMessageBuffer.Item> which) {
-    queue.removeIf(
-        each -> {
-          boolean goes = each instanceof UnsettledMessageBuffer.Item item && which.test(item);
-          if (goes) {
-            bytes -= sizeOf(each);
-          }
-          return goes;
-        });
+    queue.removeIf(each -> {
+      boolean goes = each instanceof UnsettledMessageBuffer.Item item && which.test(item);
+      if (goes) {
+        bytes -= sizeOf(each);
+      }
+      return goes;
+    });
   }
 
   long bytes() {

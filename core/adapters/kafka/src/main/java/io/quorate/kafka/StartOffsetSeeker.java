@@ -65,11 +65,10 @@ final class StartOffsetSeeker {
       long place = first.getOrDefault(each, places.get(each));
       places.put(each, place == ConsumerGroupAdmin.LATER ? placeOf(each, places.get(each)) : place);
     }
-    places.forEach(
-        (where, place) -> {
-          buffer.jump(where, place);
-          consumer.seek(where, place);
-        });
+    places.forEach((where, place) -> {
+      buffer.jump(where, place);
+      consumer.seek(where, place);
+    });
   }
 
   private long placeOf(TopicPartition where, long beginning) {

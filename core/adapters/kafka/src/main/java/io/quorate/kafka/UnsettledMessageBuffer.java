@@ -514,14 +514,13 @@ final class UnsettledMessageBuffer {
 
     Map<Place, Item> newest = new HashMap<>();
     ready.forEachItem(item -> newest.put(new Place(item.part.where, item.key), item));
-    ready.removeItems(
-        item -> {
-          boolean old = newest.get(new Place(item.part.where, item.key)) != item;
-          if (old) {
-            end(item);
-          }
-          return old;
-        });
+    ready.removeItems(item -> {
+      boolean old = newest.get(new Place(item.part.where, item.key)) != item;
+      if (old) {
+        end(item);
+      }
+      return old;
+    });
     newestBytes = ready.bytes();
   }
 

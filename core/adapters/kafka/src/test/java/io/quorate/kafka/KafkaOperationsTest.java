@@ -404,12 +404,11 @@ class KafkaOperationsTest {
     CompletableFuture<?> refused = new CompletableFuture<>();
     while (!refused.isDone()) {
       bus.publish("old", Message.of("late"))
-          .whenComplete(
-              (stored, failure) -> {
-                if (failure instanceof RefusedException) {
-                  refused.complete(null);
-                }
-              });
+          .whenComplete((stored, failure) -> {
+            if (failure instanceof RefusedException) {
+              refused.complete(null);
+            }
+          });
       get(bus.publish("orders", Message.of("order")));
     }
   }

@@ -25,14 +25,13 @@ final class TracedFuture<T> extends CompletableFuture<T> {
   /** Returns a future that completes after {@code operation} has ended {@code span}. */
   static <T> CompletableFuture<T> of(CompletableFuture<T> operation, Span span, Context caller) {
     TracedFuture<T> traced = new TracedFuture<>(operation);
-    operation.whenComplete(
-        (value, failure) -> {
-          try {
-            AsyncSpanRecorder.end(span, failure);
-          } finally {
-            caller.wrap(() -> traced.settle(value, failure)).run();
-          }
-        });
+    operation.whenComplete((value, failure) -> {
+      try {
+        AsyncSpanRecorder.end(span, failure);
+      } finally {
+        caller.wrap(() -> traced.settle(value, failure)).run();
+      }
+    });
     return traced;
   }
 

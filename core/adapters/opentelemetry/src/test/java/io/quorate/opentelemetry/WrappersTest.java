@@ -41,9 +41,8 @@ class WrappersTest {
 
   private static boolean isIn(Class<?> wrapper, Method method) {
     return Arrays.stream(wrapper.getDeclaredMethods())
-        .anyMatch(
-            own ->
-                own.getName().equals(method.getName())
-                    && Arrays.equals(own.getParameterTypes(), method.getParameterTypes()));
+        .anyMatch(own ->
+            own.getName().equals(method.getName())
+                && Arrays.equals(own.getParameterTypes(), method.getParameterTypes()));
   }
 }

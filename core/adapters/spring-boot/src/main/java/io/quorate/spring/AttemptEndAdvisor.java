@@ -22,10 +22,9 @@ final class AttemptEndAdvisor extends StaticMethodMatcherPointcutAdvisor {
     super((MethodInterceptor) AttemptEndAdvisor::invoke);
     keeping =
         others.stream()
-            .filter(
-                advisor ->
-                    List.of(ProxyAdvice.TRANSACTION, ProxyAdvice.CACHE, ProxyAdvice.VALIDATION)
-                        .contains(ProxyAdvice.of(advisor)))
+            .filter(advisor ->
+                List.of(ProxyAdvice.TRANSACTION, ProxyAdvice.CACHE, ProxyAdvice.VALIDATION)
+                    .contains(ProxyAdvice.of(advisor)))
             .toList();
   }
 

@@ -35,14 +35,13 @@ final class CallerContext {
   /** Runs {@code work} in a context from {@link #capture}, and passes on its exception. */
   static <R> R call(Executor context, Callable<R> work) {
     AtomicReference<R> result = new AtomicReference<>();
-    context.execute(
-        () -> {
-          try {
-            result.set(work.call());
-          } catch (Exception failure) {
-            throw GuardedMethod.<RuntimeException>rethrow(failure);
-          }
-        });
+    context.execute(() -> {
+      try {
+        result.set(work.call());
+      } catch (Exception failure) {
+        throw GuardedMethod.<RuntimeException>rethrow(failure);
+      }
+    });
     return result.get();
   }
 

@@ -106,25 +106,24 @@ final class FormerStoreCheck implements StoreOpeningCheck {
     String name =
         spec.values().contains(StoreHost.valueName(id.kind(), "", "options")) ? "" : id.name();
     return lastOpening(id, directory)
-        .thenCompose(
-            last -> {
-              if (last.isEmpty()) {
-                return NONE;
-              }
-              boolean renamed = !last.get().name().equals(name);
-              if (!quorum) {
-                return CompletableFuture.completedFuture(
-                    Optional.of(eventualRefusal(id, directory))
-                        .filter(any -> renamed && last.get().name().isEmpty()));
-              }
-              boolean usesClusterPlacement =
-                  spec.values().stream().anyMatch(value -> value.startsWith("quorum-placement"));
-              return last.get().hasOwnRegister() && (renamed || usesClusterPlacement)
-                  ? placementLines(directory)
-                      .thenApply(
-                          found -> found.map(its -> quorumRefusal(id, last.get(), directory, its)))
-                  : NONE;
-            });
+        .thenCompose(last -> {
+          if (last.isEmpty()) {
+            return NONE;
+          }
+          boolean renamed = !last.get().name().equals(name);
+          if (!quorum) {
+            return CompletableFuture.completedFuture(
+                Optional.of(eventualRefusal(id, directory))
+                    .filter(any -> renamed && last.get().name().isEmpty()));
+          }
+          boolean usesClusterPlacement =
+              spec.values().stream().anyMatch(value -> value.startsWith("quorum-placement"));
+          return last.get().hasOwnRegister() && (renamed || usesClusterPlacement)
+              ? placementLines(directory)
+                  .thenApply(
+                      found -> found.map(its -> quorumRefusal(id, last.get(), directory, its)))
+              : NONE;
+        });
   }
 
   private record Opening(String name, boolean hasOwnRegister) {}
@@ -144,12 +143,11 @@ final class FormerStoreCheck implements StoreOpeningCheck {
     return cluster
         .agreed(StoreHost.valueName(kind, name, "options"))
         .read()
-        .thenApply(
-            found ->
-                found
-                    .map(its -> SharedOptions.decode(its.value()))
-                    .filter(options -> options.directory().equals(directory))
-                    .map(options -> new Opening(name, options.get("ownRegister", 0) == 1)));
+        .thenApply(found ->
+            found
+                .map(its -> SharedOptions.decode(its.value()))
+                .filter(options -> options.directory().equals(directory))
+                .map(options -> new Opening(name, options.get("ownRegister", 0) == 1)));
   }
 
   /** The lines that declare the former value {@code placement}; empty if there is none. */

@@ -138,9 +138,8 @@ final class GuardFactory {
             error instanceof IllegalArgumentException
                 || SecurityRules.isDenial(error)
                 || types.stream().anyMatch(type -> type.isInstance(error));
-    guard.classify(
-        (result, error) ->
-            error != null && isIgnored.test(error) ? Outcome.IGNORED : standard.of(result, error));
+    guard.classify((result, error) ->
+        error != null && isIgnored.test(error) ? Outcome.IGNORED : standard.of(result, error));
   }
 
   private static Duration longer(Duration one, Duration other) {

@@ -176,10 +176,9 @@ final class GuardedMethod {
     MethodAttempt attempt = new MethodAttempt(call, guards);
     return attempt
         .control()
-        .startBlocking(
-            () ->
-                stages.ofAttempt(
-                    Objects.requireNonNull(proceed(attempt), "the method returned null"), attempt));
+        .startBlocking(() ->
+            stages.ofAttempt(
+                Objects.requireNonNull(proceed(attempt), "the method returned null"), attempt));
   }
 
   /** Returns null if the guard carries the context itself. */

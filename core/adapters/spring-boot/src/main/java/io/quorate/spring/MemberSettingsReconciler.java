@@ -88,17 +88,16 @@ final class MemberSettingsReconciler implements AutoCloseable {
     String now = members.stream().map(NodeId::value).collect(Collectors.joining(","));
     return settings
         .get(self.value())
-        .thenCompose(
-            found -> {
-              Optional<String> last = found.map(known -> known.value());
-              return last.equals(Optional.of(now))
-                  ? CompletableFuture.completedFuture(0L)
-                  : remote
-                      .nodes()
-                      .current()
-                      .thenCompose(listed -> applyAfter(last, listed))
-                      .thenCompose(changed -> settings.put(self.value(), now));
-            });
+        .thenCompose(found -> {
+          Optional<String> last = found.map(known -> known.value());
+          return last.equals(Optional.of(now))
+              ? CompletableFuture.completedFuture(0L)
+              : remote
+                  .nodes()
+                  .current()
+                  .thenCompose(listed -> applyAfter(last, listed))
+                  .thenCompose(changed -> settings.put(self.value(), now));
+        });
   }
 
   private CompletableFuture<Void> applyAfter(Optional<String> last, SortedSet<NodeId> listed) {
@@ -122,11 +121,10 @@ final class MemberSettingsReconciler implements AutoCloseable {
     SortedSet<NodeId> unreachable = new ConcurrentSkipListSet<>(nodes);
     return Admin.of(cluster.environment())
         .gather(PROBE)
-        .thenAccept(
-            all ->
-                StatusReportCodec.survey(all.toMap(), self.value()).nodes().stream()
-                    .filter(node -> node.state() != NodeStatus.State.SILENT)
-                    .forEach(node -> unreachable.remove(NodeId.of(node.name()))))
+        .thenAccept(all ->
+            StatusReportCodec.survey(all.toMap(), self.value()).nodes().stream()
+                .filter(node -> node.state() != NodeStatus.State.SILENT)
+                .forEach(node -> unreachable.remove(NodeId.of(node.name()))))
         .thenComposeAsync(
             asked -> unreachableAmong(List.copyOf(unreachable), probes - 1),
             CompletableFuture.delayedExecutor(PROBE.toSeconds(), TimeUnit.SECONDS, Runnable::run));
@@ -141,23 +139,22 @@ final class MemberSettingsReconciler implements AutoCloseable {
   private CompletableFuture<Void> change(List<NodeId> joining, List<NodeId> leaving) {
     NodeList list = remote.nodes();
     return list.current()
-        .thenCompose(
-            listed -> {
-              List<NodeId> in = without(joining, listed);
-              List<NodeId> out = leaving.stream().filter(listed::contains).toList();
-              if (in.isEmpty() && out.isEmpty()) {
-                return CompletableFuture.completedFuture(null);
-              }
-              CompletableFuture<Void> step;
-              if (in.isEmpty()) {
-                step = list.remove(out.get(0), TIMEOUT);
-              } else if (out.isEmpty()) {
-                step = list.add(in.get(0), TIMEOUT);
-              } else {
-                step = list.replace(out.get(0), in.get(0), TIMEOUT);
-              }
-              return step.thenCompose(done -> change(joining, leaving));
-            });
+        .thenCompose(listed -> {
+          List<NodeId> in = without(joining, listed);
+          List<NodeId> out = leaving.stream().filter(listed::contains).toList();
+          if (in.isEmpty() && out.isEmpty()) {
+            return CompletableFuture.completedFuture(null);
+          }
+          CompletableFuture<Void> step;
+          if (in.isEmpty()) {
+            step = list.remove(out.get(0), TIMEOUT);
+          } else if (out.isEmpty()) {
+            step = list.add(in.get(0), TIMEOUT);
+          } else {
+            step = list.replace(out.get(0), in.get(0), TIMEOUT);
+          }
+          return step.thenCompose(done -> change(joining, leaving));
+        });
   }
 
   private static List<NodeId> without(Collection<NodeId> nodes, Collection<NodeId> others) {
@@ -173,17 +170,15 @@ final class MemberSettingsReconciler implements AutoCloseable {
 
   private void attempt(String failed, Supplier<CompletableFuture<?>> step, int number) {
     step.get()
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null && !closed) {
-                if (number == FAILURES_BEFORE_WARNING) {
-                  Throwable why =
-                      failure instanceof CompletionException ? failure.getCause() : failure;
-                  log.warn("{} reason=\"{}\"", failed, why.getMessage());
-                }
-                SOON.execute(() -> attempt(failed, step, number + 1));
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null && !closed) {
+            if (number == FAILURES_BEFORE_WARNING) {
+              Throwable why = failure instanceof CompletionException ? failure.getCause() : failure;
+              log.warn("{} reason=\"{}\"", failed, why.getMessage());
+            }
+            SOON.execute(() -> attempt(failed, step, number + 1));
+          }
+        });
   }
 
   @Override

@@ -34,14 +34,13 @@ final class MonoCalls {
    */
   static Object invoke(Function<StageConverter, CompletableFuture<Object>> call) {
     Executor caller = CallerContext.capture();
-    return Mono.deferContextual(
-        subscriber -> {
-          Subscription subscription = new Subscription(subscriber);
-          // The subscriber may be on another thread than the caller of the method.
-          return Mono.fromFuture(
-                  CompletableFuture.supplyAsync(() -> call.apply(subscription), caller).join())
-              .doOnCancel(() -> subscription.cancelled.complete(null));
-        });
+    return Mono.deferContextual(subscriber -> {
+      Subscription subscription = new Subscription(subscriber);
+      // The subscriber may be on another thread than the caller of the method.
+      return Mono.fromFuture(
+              CompletableFuture.supplyAsync(() -> call.apply(subscription), caller).join())
+          .doOnCancel(() -> subscription.cancelled.complete(null));
+    });
   }
 
   /** Subscribes to {@code mono}, and returns its outcome. */
@@ -64,25 +63,24 @@ final class MonoCalls {
   /** Rolls back the reactive transaction around {@code method} if the guard counts a failure. */
   static Object judgedBySubscriber(MethodInvocation method) {
     Mono<?> mono = proceed(method);
-    return Mono.deferContextual(
-        subscriber -> {
-          MethodAttempt attempt = subscriber.getOrDefault(MethodAttempt.class, null);
-          if (attempt == null || attempt.transaction().isEmpty()) {
-            return mono;
-          }
-          return mono.doOnSuccess(
-                  value -> {
-                    if (!attempt.control().tryEndTimeLimit()) {
-                      throw MethodAttempt.lateResult();
-                    }
-                  })
-              .onErrorMap(
-                  failure ->
-                      attempt.control().isFailure(null, failure)
-                          && !attempt.commitsOnPurpose(failure)
-                          && !attempt.transaction().orElseThrow().rollsBackOn(failure),
-                  RollbackSignal::new);
-        });
+    return Mono.deferContextual(subscriber -> {
+      MethodAttempt attempt = subscriber.getOrDefault(MethodAttempt.class, null);
+      if (attempt == null || attempt.transaction().isEmpty()) {
+        return mono;
+      }
+      return mono.doOnSuccess(
+              value -> {
+                if (!attempt.control().tryEndTimeLimit()) {
+                  throw MethodAttempt.lateResult();
+                }
+              })
+          .onErrorMap(
+              failure ->
+                  attempt.control().isFailure(null, failure)
+                      && !attempt.commitsOnPurpose(failure)
+                      && !attempt.transaction().orElseThrow().rollsBackOn(failure),
+              RollbackSignal::new);
+    });
   }
 
   private static Mono<?> proceed(MethodInvocation method) {
@@ -111,10 +109,9 @@ final class MonoCalls {
           attempt.control().forbidRetry();
         }
         mono =
-            mono.onErrorMap(
-                    failure ->
-                        attempt.classified(
-                            failure instanceof RollbackSignal ? failure.getCause() : failure))
+            mono.onErrorMap(failure ->
+                    attempt.classified(
+                        failure instanceof RollbackSignal ? failure.getCause() : failure))
                 .contextWrite(context -> context.put(MethodAttempt.class, attempt));
       }
       return mono.contextWrite(subscriber).toFuture();

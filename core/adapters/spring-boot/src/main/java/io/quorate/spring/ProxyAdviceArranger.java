@@ -82,8 +82,7 @@ final class ProxyAdviceArranger implements SmartInstantiationAwareBeanPostProces
     Method[] methods =
         ReflectionUtils.getUniqueDeclaredMethods(bean, ReflectionUtils.USER_DECLARED_METHODS);
     return Arrays.stream(methods)
-        .anyMatch(
-            method ->
-                ProxyAdvice.applies(one, method, bean) && ProxyAdvice.applies(other, method, bean));
+        .anyMatch(method ->
+            ProxyAdvice.applies(one, method, bean) && ProxyAdvice.applies(other, method, bean));
   }
 }

@@ -131,12 +131,11 @@ public class QuorateAutoConfiguration {
     shutdown.noteNode();
     properties
         .addresses()
-        .forEach(
-            (member, address) -> {
-              if (!member.equals(self)) {
-                node.transport().setPeer(member, address);
-              }
-            });
+        .forEach((member, address) -> {
+          if (!member.equals(self)) {
+            node.transport().setPeer(member, address);
+          }
+        });
     return node;
   }
 
@@ -342,12 +341,11 @@ public class QuorateAutoConfiguration {
       guards.all().stream().filter(guard -> !parts.contains(guard)).forEach(parts::add);
       balancers.all().forEach((name, balancer) -> parts.add(balancer.measuredAs(name)));
       beansOf(LoadBalancer.class, beans)
-          .forEach(
-              (name, bean) -> {
-                if (!bean.equals(balancers.all().get(name))) {
-                  parts.add(((LoadBalancer<?>) bean).measuredAs(name));
-                }
-              });
+          .forEach((name, bean) -> {
+            if (!bean.equals(balancers.all().get(name))) {
+              parts.add(((LoadBalancer<?>) bean).measuredAs(name));
+            }
+          });
       beansOf(RegionRouter.class, beans)
           .forEach((name, bean) -> parts.add(((RegionRouter<?>) bean).measuredAs(name)));
       beansOf(StaleCache.class, beans)

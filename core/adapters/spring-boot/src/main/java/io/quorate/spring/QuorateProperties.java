@@ -86,11 +86,10 @@ public record QuorateProperties(
   /** The members with their addresses; only this node if none are given. */
   SortedMap<NodeId, Address> addresses() {
     SortedMap<NodeId, Address> addresses = new TreeMap<>();
-    members.forEach(
-        (name, address) ->
-            addresses.put(
-                named("quorate.members." + name, () -> NodeId.of(name)),
-                parse("quorate.members." + name, address)));
+    members.forEach((name, address) ->
+        addresses.put(
+            named("quorate.members." + name, () -> NodeId.of(name)),
+            parse("quorate.members." + name, address)));
     return addresses;
   }
 

@@ -96,14 +96,13 @@ final class QuorateReadiness implements AutoCloseable {
             (readiness, liveness) ->
                 answered(
                     readiness.status() == OK && hasTopics.getAsBoolean(), liveness.status() == OK))
-        .whenComplete(
-            (serves, ended) -> {
-              if (ended != null) {
-                answered(false, false);
-              } else if (!closed) {
-                (serves ? LATER : SOON).execute(() -> poll(node));
-              }
-            });
+        .whenComplete((serves, ended) -> {
+          if (ended != null) {
+            answered(false, false);
+          } else if (!closed) {
+            (serves ? LATER : SOON).execute(() -> poll(node));
+          }
+        });
   }
 
   private synchronized boolean answered(boolean isReady, boolean isLive) {

@@ -151,12 +151,11 @@ final class SettingsChecker implements BeanFactoryPostProcessor, EnvironmentAwar
    */
   static <V> Map<String, V> withoutAliases(Map<String, V> byName) {
     Map<String, V> distinct = new HashMap<>(byName);
-    byName.forEach(
-        (name, value) -> {
-          if (!uniform(name).equals(name)) {
-            distinct.remove(uniform(name), value);
-          }
-        });
+    byName.forEach((name, value) -> {
+      if (!uniform(name).equals(name)) {
+        distinct.remove(uniform(name), value);
+      }
+    });
     return new TreeMap<>(distinct);
   }
 

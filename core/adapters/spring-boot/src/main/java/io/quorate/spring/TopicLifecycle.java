@@ -83,12 +83,11 @@ final class TopicLifecycle implements SmartLifecycle, SmartInitializingSingleton
   private void continueInBackground(Run slow) {
     log.info("quorate.topics start in the background reason=\"{}\"", slow.startup().obstacle());
     slow.started()
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null && slow.equals(run)) {
-                log.error("quorate.topics cannot start, so the application stays unready", failure);
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null && slow.equals(run)) {
+            log.error("quorate.topics cannot start, so the application stays unready", failure);
+          }
+        });
   }
 
   /** Returns whether the start or a listener has failed for good. */
@@ -109,11 +108,8 @@ final class TopicLifecycle implements SmartLifecycle, SmartInitializingSingleton
     }
     return current
         .started()
-        .handle(
-            (done, failure) ->
-                Optional.ofNullable(failure)
-                    .map(FailureInspector::cause)
-                    .map(Throwable::getMessage))
+        .handle((done, failure) ->
+            Optional.ofNullable(failure).map(FailureInspector::cause).map(Throwable::getMessage))
         .getNow(Optional.of("quorate.topics have not started: " + current.startup().obstacle()));
   }
 
@@ -136,11 +132,10 @@ final class TopicLifecycle implements SmartLifecycle, SmartInitializingSingleton
     return ended
         .startup()
         .drain(listeners, drainTimeout)
-        .exceptionally(
-            failure -> {
-              log.warn("a listener did not end in order, so its messages may come again", failure);
-              return null;
-            });
+        .exceptionally(failure -> {
+          log.warn("a listener did not end in order, so its messages may come again", failure);
+          return null;
+        });
   }
 
   @Override

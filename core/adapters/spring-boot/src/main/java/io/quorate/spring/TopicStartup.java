@@ -93,15 +93,13 @@ final class TopicStartup {
 
   private CompletableFuture<Void> create(TopicDeclaration topic) {
     return bus.create(topic.name(), topic.options())
-        .exceptionallyCompose(
-            failure ->
-                bus.topics(topic.name())
-                    .exceptionally(unknown -> List.of())
-                    .thenCompose(
-                        found ->
-                            found.isEmpty()
-                                ? CompletableFuture.failedFuture(failure)
-                                : adopt(topic, found.get(0).options(), failure)));
+        .exceptionallyCompose(failure ->
+            bus.topics(topic.name())
+                .exceptionally(unknown -> List.of())
+                .thenCompose(found ->
+                    found.isEmpty()
+                        ? CompletableFuture.failedFuture(failure)
+                        : adopt(topic, found.get(0).options(), failure)));
   }
 
   /** An undeclared dead-letter topic has been created with one partition. */
@@ -123,12 +121,11 @@ final class TopicStartup {
         .get()
         .get()
         .page("/ready")
-        .thenAccept(
-            page -> {
-              if (page.status() != OK) {
-                throw new RefusedException(page.body().strip());
-              }
-            });
+        .thenAccept(page -> {
+          if (page.status() != OK) {
+            throw new RefusedException(page.body().strip());
+          }
+        });
   }
 
   /** Called under the lock. A failed attempt has left no subscription. */
@@ -148,21 +145,20 @@ final class TopicStartup {
   private void attempt(
       Supplier<CompletableFuture<?>> step, long number, CompletableFuture<Void> done) {
     beginUnlessStopped(step)
-        .whenComplete(
-            (result, thrown) -> {
-              Throwable failure = thrown == null ? null : FailureInspector.cause(thrown);
-              if (failure == null) {
-                done.complete(null);
-              } else if (failure instanceof OperationException) {
-                obstacle = failure.getMessage();
-                if (number == FAILURES_BEFORE_WARNING) {
-                  log.warn("quorate.topics have not started yet reason=\"{}\"", obstacle);
-                }
-                SOON.execute(() -> attempt(step, number + 1, done));
-              } else {
-                done.completeExceptionally(failure);
-              }
-            });
+        .whenComplete((result, thrown) -> {
+          Throwable failure = thrown == null ? null : FailureInspector.cause(thrown);
+          if (failure == null) {
+            done.complete(null);
+          } else if (failure instanceof OperationException) {
+            obstacle = failure.getMessage();
+            if (number == FAILURES_BEFORE_WARNING) {
+              log.warn("quorate.topics have not started yet reason=\"{}\"", obstacle);
+            }
+            SOON.execute(() -> attempt(step, number + 1, done));
+          } else {
+            done.completeExceptionally(failure);
+          }
+        });
   }
 
   private synchronized CompletableFuture<?> beginUnlessStopped(

@@ -103,71 +103,66 @@ class FormerStoreCheckTest {
 
   @Test
   void a_bean_that_would_find_an_empty_strong_store_fails_the_start() {
-    application.run(
-        context ->
-            assertThatThrownBy(() -> context.getBean(Cluster.class).store("prices", STRING, STRING))
-                .isInstanceOf(IllegalStateException.class)
-                .hasMessageContaining(
-                    "ConsistentStore.open(cluster.raft(), \"prices\", List.of(), keys, values)"));
+    application.run(context ->
+        assertThatThrownBy(() -> context.getBean(Cluster.class).store("prices", STRING, STRING))
+            .isInstanceOf(IllegalStateException.class)
+            .hasMessageContaining(
+                "ConsistentStore.open(cluster.raft(), \"prices\", List.of(), keys, values)"));
   }
 
   @Test
   @Tag("slow")
   void refused_stores_state_their_lines_at_each_start_and_stay_whole() {
     for (int attempt = 0; attempt < 2; attempt++) {
-      start(
-          cluster -> {
-            QuorumStore.open(cluster, "profiles", STRING, STRING);
-            QuorumStore.open(cluster, "carts", STRING, STRING);
-            EventualStore.open(cluster, "seen", STRING, STRING);
-            assertThatThrownBy(cluster.ready()::join)
-                .hasMessageContainingAll(
-                    "encode(\"placement/profiles/cells\")",
-                    "open(cluster, \"\", keys, values, QuorumOptions.in(\"profiles\"), Placement",
-                    "encode(\"placement/carts/cells\")",
-                    "open(cluster, \"carts\", keys, values, QuorumOptions.in(\"carts\"), Placement",
-                    "open(cluster, \"\", keys, values, EventualOptions.in(\"seen\"))");
-          });
+      start(cluster -> {
+        QuorumStore.open(cluster, "profiles", STRING, STRING);
+        QuorumStore.open(cluster, "carts", STRING, STRING);
+        EventualStore.open(cluster, "seen", STRING, STRING);
+        assertThatThrownBy(cluster.ready()::join)
+            .hasMessageContainingAll(
+                "encode(\"placement/profiles/cells\")",
+                "open(cluster, \"\", keys, values, QuorumOptions.in(\"profiles\"), Placement",
+                "encode(\"placement/carts/cells\")",
+                "open(cluster, \"carts\", keys, values, QuorumOptions.in(\"carts\"), Placement",
+                "open(cluster, \"\", keys, values, EventualOptions.in(\"seen\"))");
+      });
     }
     start(FormerStoreCheckTest::requireWhole);
   }
 
   @Test
   void new_stores_open_beside_the_former_ones() {
-    start(
-        cluster -> {
-          var stock = cluster.store("stock", STRING, STRING);
-          var towns = QuorumStore.open(cluster, "towns", STRING, STRING);
-          cluster.ready().join();
-          assertThat(stock.get("k1").join()).isEmpty();
-          assertThat(towns.get("k1").join().value()).isEmpty();
-        });
+    start(cluster -> {
+      var stock = cluster.store("stock", STRING, STRING);
+      var towns = QuorumStore.open(cluster, "towns", STRING, STRING);
+      cluster.ready().join();
+      assertThat(stock.get("k1").join()).isEmpty();
+      assertThat(towns.get("k1").join().value()).isEmpty();
+    });
   }
 
   @Test
   void a_store_may_have_the_name_of_a_group_with_another_state_machine() {
     for (int starts = 0; starts < 2; starts++) {
-      start(
-          cluster -> {
-            var orders = cluster.store("orders", STRING, STRING);
-            var topics =
-                ReplicatedTopics.open(cluster.raft(), "orders", List.of(cluster.raft().self()));
-            topics.ready().join();
-            cluster.ready().join();
-            assertThat(orders.get("k1").join()).isEmpty();
-          });
+      start(cluster -> {
+        var orders = cluster.store("orders", STRING, STRING);
+        var topics =
+            ReplicatedTopics.open(cluster.raft(), "orders", List.of(cluster.raft().self()));
+        topics.ready().join();
+        cluster.ready().join();
+        assertThat(orders.get("k1").join()).isEmpty();
+      });
     }
   }
 
   @Test
   void the_name_of_a_dropped_group_is_free() {
-    start(
-        cluster -> {
-          cluster.ready().join();
-          cluster.drop(ComponentId.parse("group/prices"), Duration.ofMinutes(1)).join();
-          assertThat(cluster.store("prices", STRING, STRING).get("k1").join()).isEmpty();
-          cluster.ready().join();
-        });
+    start(cluster -> {
+      cluster.ready().join();
+      cluster.drop(ComponentId.parse("group/prices"), Duration.ofMinutes(1)).join();
+      assertThat(cluster.store("prices", STRING, STRING).get("k1").join()).isEmpty();
+      cluster.ready().join();
+    });
   }
 
   @Test
@@ -181,18 +176,16 @@ class FormerStoreCheckTest {
             "quorate.members.b=127.0.0.1:" + ports[1]);
     grown
         .withPropertyValues("quorate.node=b", "quorate.directory=" + directory.resolve("b"))
-        .run(
-            b -> {
-              Cluster added = b.getBean(Cluster.class);
-              added.store("prices", STRING, STRING);
-              grown
-                  .withPropertyValues("quorate.node=local")
-                  .run(
-                      local -> {
-                        prices(local.getBean(Cluster.class));
-                        assertThatThrownBy(added.ready()::join)
-                            .hasMessageContaining("cluster.follow(store.node())");
-                      });
-            });
+        .run(b -> {
+          Cluster added = b.getBean(Cluster.class);
+          added.store("prices", STRING, STRING);
+          grown
+              .withPropertyValues("quorate.node=local")
+              .run(local -> {
+                prices(local.getBean(Cluster.class));
+                assertThatThrownBy(added.ready()::join)
+                    .hasMessageContaining("cluster.follow(store.node())");
+              });
+        });
   }
 }

@@ -243,25 +243,23 @@ class GuardAdvicePairsTest {
             .withBean(DataSourceTransactionManager.class, source)
             .withBean(Orders.class, source);
     try {
-      application.run(
-          context -> {
-            for (Result result : Result.values()) {
-              Scenario scenario = new Scenario(pair, result, context, new JdbcTemplate(source));
-              FutureTask<Void> caller =
-                  new FutureTask<>(
-                      () -> {
-                        logIn("ADMIN");
-                        check.run(scenario);
-                        return null;
-                      });
-              threads.execute(caller);
-              try {
-                caller.get();
-              } catch (ExecutionException e) {
-                throw new AssertionError(pair + " " + result + ": " + e.getCause(), e.getCause());
-              }
-            }
-          });
+      application.run(context -> {
+        for (Result result : Result.values()) {
+          Scenario scenario = new Scenario(pair, result, context, new JdbcTemplate(source));
+          FutureTask<Void> caller =
+              new FutureTask<>(() -> {
+                logIn("ADMIN");
+                check.run(scenario);
+                return null;
+              });
+          threads.execute(caller);
+          try {
+            caller.get();
+          } catch (ExecutionException e) {
+            throw new AssertionError(pair + " " + result + ": " + e.getCause(), e.getCause());
+          }
+        }
+      });
     } finally {
       source.shutdown();
     }

@@ -121,17 +121,16 @@ class GuardBeansTest {
     for (ApplicationContextRunner application : applications()) {
       application
           .withBean(Events.class)
-          .run(
-              context -> {
-                Ranker ranker = context.getBean(Ranker.class);
-                assertThat(ranker.call(failingOnce(() -> "ranked"))).isEqualTo("ranked");
+          .run(context -> {
+            Ranker ranker = context.getBean(Ranker.class);
+            assertThat(ranker.call(failingOnce(() -> "ranked"))).isEqualTo("ranked");
 
-                context.getBean(BreakerRegistry.class).breaker("ranker").forceOpen();
+            context.getBean(BreakerRegistry.class).breaker("ranker").forceOpen();
 
-                assertThat(ranker.call(() -> "ranked")).isEqualTo("fallback");
-                assertThat(context.getBean(Events.class).seen)
-                    .containsExactly("ranker retry", "ranker FORCED_OPEN");
-              });
+            assertThat(ranker.call(() -> "ranked")).isEqualTo("fallback");
+            assertThat(context.getBean(Events.class).seen)
+                .containsExactly("ranker retry", "ranker FORCED_OPEN");
+          });
     }
   }
 
@@ -152,41 +151,39 @@ class GuardBeansTest {
   void a_registry_of_the_application_has_the_breaker_from_the_start_and_never_evicts_it() {
     application("breaker.enabled=true")
         .withUserConfiguration(OwnRegistry.class)
-        .run(
-            context -> {
-              BreakerRegistry registry = context.getBean(BreakerRegistry.class);
-              List.of("a", "b", "c").forEach(registry::breaker);
+        .run(context -> {
+          BreakerRegistry registry = context.getBean(BreakerRegistry.class);
+          List.of("a", "b", "c").forEach(registry::breaker);
 
-              assertThat(context.getBean(QuorateGuards.class).get("ranker").breaker())
-                  .containsSame(context.getBean(CircuitBreaker.class))
-                  .containsSame(registry.breaker("ranker"));
-            });
+          assertThat(context.getBean(QuorateGuards.class).get("ranker").breaker())
+              .containsSame(context.getBean(CircuitBreaker.class))
+              .containsSame(registry.breaker("ranker"));
+        });
   }
 
   @Test
   void the_endpoint_shows_and_forces_a_breaker_but_is_read_only_by_default() {
     applications()
         .get(0)
-        .run(
-            context -> {
-              QuorateBreakersEndpoint endpoint = context.getBean(QuorateBreakersEndpoint.class);
-              Ranker ranker = context.getBean(Ranker.class);
+        .run(context -> {
+          QuorateBreakersEndpoint endpoint = context.getBean(QuorateBreakersEndpoint.class);
+          Ranker ranker = context.getBean(Ranker.class);
 
-              endpoint.setState("ranker", CircuitBreaker.State.FORCED_OPEN);
-              assertThat(ranker.call(() -> "ranked")).isEqualTo("fallback");
-              assertThat(endpoint.breakers().get("ranker")).containsEntry("state", "FORCED_OPEN");
-              endpoint.setState("ranker", CircuitBreaker.State.CLOSED);
-              assertThat(ranker.call(() -> "ranked")).isEqualTo("ranked");
+          endpoint.setState("ranker", CircuitBreaker.State.FORCED_OPEN);
+          assertThat(ranker.call(() -> "ranked")).isEqualTo("fallback");
+          assertThat(endpoint.breakers().get("ranker")).containsEntry("state", "FORCED_OPEN");
+          endpoint.setState("ranker", CircuitBreaker.State.CLOSED);
+          assertThat(ranker.call(() -> "ranked")).isEqualTo("ranked");
 
-              assertThatThrownBy(() -> endpoint.setState("rankr", CircuitBreaker.State.CLOSED))
-                  .hasMessageContaining("was rankr");
-              assertThat(endpoint.breaker("rankr")).isNull();
-              Endpoint declared = QuorateBreakersEndpoint.class.getAnnotation(Endpoint.class);
-              assertThat(
-                      new PropertiesEndpointAccessResolver(context.getEnvironment())
-                          .accessFor(EndpointId.of(declared.id()), declared.defaultAccess()))
-                  .isEqualTo(Access.READ_ONLY);
-            });
+          assertThatThrownBy(() -> endpoint.setState("rankr", CircuitBreaker.State.CLOSED))
+              .hasMessageContaining("was rankr");
+          assertThat(endpoint.breaker("rankr")).isNull();
+          Endpoint declared = QuorateBreakersEndpoint.class.getAnnotation(Endpoint.class);
+          assertThat(
+                  new PropertiesEndpointAccessResolver(context.getEnvironment())
+                      .accessFor(EndpointId.of(declared.id()), declared.defaultAccess()))
+              .isEqualTo(Access.READ_ONLY);
+        });
   }
 
   @Test
@@ -206,11 +203,10 @@ class GuardBeansTest {
     RequestContextHolder.setRequestAttributes(request);
     try {
       for (ApplicationContextRunner application : applications()) {
-        application.run(
-            context ->
-                assertThat(context.getBean(Ranker.class).later(failingOnce(describe)))
-                    .succeedsWithin(MINUTE)
-                    .isEqualTo("ko_KR acme"));
+        application.run(context ->
+            assertThat(context.getBean(Ranker.class).later(failingOnce(describe)))
+                .succeedsWithin(MINUTE)
+                .isEqualTo("ko_KR acme"));
       }
     } finally {
       LocaleContextHolder.resetLocaleContext();
@@ -232,14 +228,13 @@ class GuardBeansTest {
     applications()
         .get(0)
         .withUserConfiguration(Pool.class)
-        .run(
-            context ->
-                assertThat(
-                        context
-                            .getBean(Ranker.class)
-                            .later(failingOnce(() -> Thread.currentThread().getName())))
-                    .succeedsWithin(MINUTE)
-                    .isEqualTo("pool-1"));
+        .run(context ->
+            assertThat(
+                    context
+                        .getBean(Ranker.class)
+                        .later(failingOnce(() -> Thread.currentThread().getName())))
+                .succeedsWithin(MINUTE)
+                .isEqualTo("pool-1"));
   }
 
   @Test
@@ -247,45 +242,38 @@ class GuardBeansTest {
     applications()
         .get(0)
         .withBean(MethodValidationPostProcessor.class)
-        .run(
-            context -> {
-              assertThat(context.getBean(Ranker.class).call(() -> "")).isEqualTo("fallback");
-              assertThat(context.getBean(QuorateGuards.class).get("ranker").stats().retries())
-                  .isOne();
-            });
+        .run(context -> {
+          assertThat(context.getBean(Ranker.class).call(() -> "")).isEqualTo("fallback");
+          assertThat(context.getBean(QuorateGuards.class).get("ranker").stats().retries()).isOne();
+        });
   }
 
   @Test
   void a_cancelled_subscription_cancels_the_fallback() {
     application("bulkhead=1")
         .withBean("client", Ranker.class)
-        .run(
-            context -> {
-              CompletableFuture<String> spare = new CompletableFuture<>();
+        .run(context -> {
+          CompletableFuture<String> spare = new CompletableFuture<>();
 
-              context.getBean(Ranker.class).failOver(Mono.fromFuture(spare)).subscribe().dispose();
+          context.getBean(Ranker.class).failOver(Mono.fromFuture(spare)).subscribe().dispose();
 
-              assertThat(spare).isCancelled();
-            });
+          assertThat(spare).isCancelled();
+        });
   }
 
   @Test
   void the_budget_of_retries_has_a_setting() {
     Map.of("0", false, "100", true)
-        .forEach(
-            (percent, retriesAll) ->
-                application(
-                        "retry.idempotent=true",
-                        "retry.backoff=1us",
-                        "retry.budget-percent=" + percent)
-                    .withBean("client", Ranker.class)
-                    .run(
-                        context -> {
-                          for (int call = 0; call < 500; call++) {
-                            context.getBean(Ranker.class).call(failingOnce(() -> "ranked"));
-                          }
-                          Guard guard = context.getBean(QuorateGuards.class).get("ranker");
-                          assertThat(guard.stats().retriesRefused() == 0).isEqualTo(retriesAll);
-                        }));
+        .forEach((percent, retriesAll) ->
+            application(
+                    "retry.idempotent=true", "retry.backoff=1us", "retry.budget-percent=" + percent)
+                .withBean("client", Ranker.class)
+                .run(context -> {
+                  for (int call = 0; call < 500; call++) {
+                    context.getBean(Ranker.class).call(failingOnce(() -> "ranked"));
+                  }
+                  Guard guard = context.getBean(QuorateGuards.class).get("ranker");
+                  assertThat(guard.stats().retriesRefused() == 0).isEqualTo(retriesAll);
+                }));
   }
 }

@@ -52,9 +52,8 @@ class GuardBystanderTest {
     GuardedTest.application("breaker.enabled=true")
         .withBean(MethodValidationPostProcessor.class)
         .withBean(Orders.class)
-        .run(
-            context ->
-                assertThat(context.getBean(Orders.class).place(new Order())).isEqualTo("queued"));
+        .run(context ->
+            assertThat(context.getBean(Orders.class).place(new Order())).isEqualTo("queued"));
   }
 
   @Configuration
@@ -84,35 +83,27 @@ class GuardBystanderTest {
         .withUserConfiguration(InnerSecurity.class)
         .withBean(ConcurrentMapCacheManager.class, () -> new ConcurrentMapCacheManager())
         .withBean(Prices.class)
-        .run(
-            context -> {
-              Prices prices = context.getBean(Prices.class);
-              logIn("ROLE_USER");
-              prices.price("tea");
-              context
-                  .getBean(QuorateGuards.class)
-                  .get("ranker")
-                  .breaker()
-                  .orElseThrow()
-                  .forceOpen();
+        .run(context -> {
+          Prices prices = context.getBean(Prices.class);
+          logIn("ROLE_USER");
+          prices.price("tea");
+          context.getBean(QuorateGuards.class).get("ranker").breaker().orElseThrow().forceOpen();
 
-              assertThat(prices.price("tea")).isEqualTo(250);
-              logIn("ROLE_GUEST");
-              assertThatThrownBy(() -> prices.price("tea"))
-                  .isInstanceOf(AccessDeniedException.class);
-            });
+          assertThat(prices.price("tea")).isEqualTo(250);
+          logIn("ROLE_GUEST");
+          assertThatThrownBy(() -> prices.price("tea")).isInstanceOf(AccessDeniedException.class);
+        });
   }
 
   @Test
   void a_retry_that_outlives_its_request_gets_the_default_locale() {
     AtomicBoolean hasEnded = new AtomicBoolean();
-    LocaleContextHolder.setLocaleContext(
-        () -> {
-          if (hasEnded.get()) {
-            throw new IllegalStateException("the request has been recycled");
-          }
-          return Locale.KOREAN;
-        });
+    LocaleContextHolder.setLocaleContext(() -> {
+      if (hasEnded.get()) {
+        throw new IllegalStateException("the request has been recycled");
+      }
+      return Locale.KOREAN;
+    });
     Executor caller = CallerContext.capture();
     LocaleContextHolder.resetLocaleContext();
 

@@ -119,15 +119,14 @@ class GuardContextTest {
         .withUserConfiguration(transactions)
         .withBean(DataSourceTransactionManager.class, source)
         .withBean(Orders.class, source)
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
 
-              orders.insert();
-              assertThat(orders.insertAsync()).succeedsWithin(MINUTE);
+          orders.insert();
+          assertThat(orders.insertAsync()).succeedsWithin(MINUTE);
 
-              assertThat(orders.rows()).containsExactly(3, 6);
-            });
+          assertThat(orders.rows()).containsExactly(3, 6);
+        });
   }
 
   /** Records the context of each attempt, all of which fail, and of each fallback. */
@@ -183,20 +182,19 @@ class GuardContextTest {
   void attempts_and_fallbacks_see_the_mdc_and_the_user_of_the_caller() {
     application("retry.attempts=3", "retry.idempotent=true")
         .withBean(Ranker.class)
-        .run(
-            context -> {
-              Ranker ranker = context.getBean(Ranker.class);
+        .run(context -> {
+          Ranker ranker = context.getBean(Ranker.class);
 
-              ranker.blocking();
-              assertThat(ranker.stage()).succeedsWithin(MINUTE);
-              ranker.mono().subscribeOn(Schedulers.single()).block(MINUTE);
+          ranker.blocking();
+          assertThat(ranker.stage()).succeedsWithin(MINUTE);
+          ranker.mono().subscribeOn(Schedulers.single()).block(MINUTE);
 
-              assertThat(ranker.contexts()).hasSize(12).containsOnly("ada r1");
-              Mono<Boolean> isClean =
-                  Mono.fromCallable(
-                      () -> SecurityContextHolder.getContext().getAuthentication() == null);
-              assertThat(isClean.subscribeOn(Schedulers.single()).block(MINUTE)).isTrue();
-            });
+          assertThat(ranker.contexts()).hasSize(12).containsOnly("ada r1");
+          Mono<Boolean> isClean =
+              Mono.fromCallable(
+                  () -> SecurityContextHolder.getContext().getAuthentication() == null);
+          assertThat(isClean.subscribeOn(Schedulers.single()).block(MINUTE)).isTrue();
+        });
   }
 
   @Configuration
@@ -214,20 +212,14 @@ class GuardContextTest {
     application("breaker.enabled=true")
         .withBean(ConcurrentMapCacheManager.class, () -> new ConcurrentMapCacheManager())
         .withUserConfiguration(CachedRanker.class)
-        .run(
-            context -> {
-              CachedRanker ranker = context.getBean(CachedRanker.class);
-              ranker.rank("ada");
-              context
-                  .getBean(QuorateGuards.class)
-                  .get("ranker")
-                  .breaker()
-                  .orElseThrow()
-                  .forceOpen();
+        .run(context -> {
+          CachedRanker ranker = context.getBean(CachedRanker.class);
+          ranker.rank("ada");
+          context.getBean(QuorateGuards.class).get("ranker").breaker().orElseThrow().forceOpen();
 
-              assertThat(ranker.rank("ada")).isEqualTo("tea");
-              assertThatThrownBy(() -> ranker.rank("bob")).isInstanceOf(RejectedException.class);
-            });
+          assertThat(ranker.rank("ada")).isEqualTo("tea");
+          assertThatThrownBy(() -> ranker.rank("bob")).isInstanceOf(RejectedException.class);
+        });
   }
 
   @Configuration
@@ -243,13 +235,12 @@ class GuardContextTest {
   void a_denial_inside_the_method_is_neither_retried_nor_answered() {
     application("retry.attempts=3", "retry.idempotent=true")
         .withBean(Ranker.class)
-        .run(
-            context -> {
-              Ranker ranker = context.getBean(Ranker.class);
+        .run(context -> {
+          Ranker ranker = context.getBean(Ranker.class);
 
-              assertThatThrownBy(ranker::deniedFurtherIn).isInstanceOf(AccessDeniedException.class);
-              assertThat(ranker.contexts()).hasSize(1);
-            });
+          assertThatThrownBy(ranker::deniedFurtherIn).isInstanceOf(AccessDeniedException.class);
+          assertThat(ranker.contexts()).hasSize(1);
+        });
   }
 
   @Test
@@ -257,9 +248,8 @@ class GuardContextTest {
     application("retry.attempts=3", "retry.idempotent=true")
         .withUserConfiguration(MethodSecurity.class)
         .withBean(Ranker.class)
-        .run(
-            context ->
-                assertThatThrownBy(context.getBean(Ranker.class)::restricted)
-                    .isInstanceOf(AccessDeniedException.class));
+        .run(context ->
+            assertThatThrownBy(context.getBean(Ranker.class)::restricted)
+                .isInstanceOf(AccessDeniedException.class));
   }
 }

@@ -93,9 +93,8 @@ class GuardMistakesTest {
   void a_cycle_of_fallbacks_fails_the_start() {
     application("bulkhead=1")
         .withBean(Ring.class)
-        .run(
-            context ->
-                assertThat(context).getFailure().hasMessageContainingAll("cycle", "rank -> spare"));
+        .run(context ->
+            assertThat(context).getFailure().hasMessageContainingAll("cycle", "rank -> spare"));
   }
 
   static final class FinalRunnable implements Runnable {
@@ -109,12 +108,10 @@ class GuardMistakesTest {
     application("bulkhead=1")
         .withPropertyValues("spring.aop.proxy-target-class=false")
         .withBean(FinalRunnable.class)
-        .run(
-            context -> {
-              context.getBean(Runnable.class).run();
-              assertThat(context.getBean(QuorateGuards.class).get("ranker").stats().calls())
-                  .isOne();
-            });
+        .run(context -> {
+          context.getBean(Runnable.class).run();
+          assertThat(context.getBean(QuorateGuards.class).get("ranker").stats().calls()).isOne();
+        });
   }
 
   static List<Arguments> mistakes() {
@@ -136,11 +133,10 @@ class GuardMistakesTest {
     for (boolean lazy : new boolean[] {false, true}) {
       application("bulkhead=1")
           .withBean("bean", bean, () -> create(bean), definition -> definition.setLazyInit(lazy))
-          .run(
-              context ->
-                  assertThat(context)
-                      .getFailure()
-                      .hasMessageContainingAll("@Guarded on " + bean.getName() + ".rank(", cause));
+          .run(context ->
+              assertThat(context)
+                  .getFailure()
+                  .hasMessageContainingAll("@Guarded on " + bean.getName() + ".rank(", cause));
     }
   }
 
@@ -159,21 +155,18 @@ class GuardMistakesTest {
     factory.setInterfaces(Client.class);
     application("bulkhead=1")
         .withBean("client", ProxyFactoryBean.class, () -> factory)
-        .run(
-            context ->
-                assertThatThrownBy(() -> context.getBean("client"))
-                    .hasStackTraceContaining("must have rankr"));
+        .run(context ->
+            assertThatThrownBy(() -> context.getBean("client"))
+                .hasStackTraceContaining("must have rankr"));
   }
 
   @Test
   void a_guard_that_is_set_too_late_for_the_proxies_fails_the_start() {
     application()
         .withBean(Misspelt.class)
-        .withInitializer(
-            context ->
-                context.addBeanFactoryPostProcessor(
-                    beans ->
-                        TestPropertyValues.of("quorate.guards.rankr.bulkhead=1").applyTo(context)))
+        .withInitializer(context ->
+            context.addBeanFactoryPostProcessor(
+                beans -> TestPropertyValues.of("quorate.guards.rankr.bulkhead=1").applyTo(context)))
         .run(context -> assertThat(context).getFailure().hasMessageContaining("set it earlier"));
   }
 
@@ -181,21 +174,19 @@ class GuardMistakesTest {
   void an_environment_variable_overrides_a_guard_and_adds_none() {
     application()
         .withPropertyValues("quorate.guards.fraud-check.breaker.enabled=true")
-        .withInitializer(
-            context ->
-                context
-                    .getEnvironment()
-                    .getPropertySources()
-                    .addFirst(
-                        new SystemEnvironmentPropertySource(
-                            "test-systemEnvironment",
-                            Map.of("QUORATE_GUARDS_FRAUDCHECK_BREAKER_ENABLED", "false"))))
-        .run(
-            context -> {
-              QuorateGuards guards = context.getBean(QuorateGuards.class);
-              assertThat(guards.all()).containsExactly(guards.get("fraud-check"));
-              assertThat(guards.get("fraud-check").breaker()).isEmpty();
-            });
+        .withInitializer(context ->
+            context
+                .getEnvironment()
+                .getPropertySources()
+                .addFirst(
+                    new SystemEnvironmentPropertySource(
+                        "test-systemEnvironment",
+                        Map.of("QUORATE_GUARDS_FRAUDCHECK_BREAKER_ENABLED", "false"))))
+        .run(context -> {
+          QuorateGuards guards = context.getBean(QuorateGuards.class);
+          assertThat(guards.all()).containsExactly(guards.get("fraud-check"));
+          assertThat(guards.get("fraud-check").breaker()).isEmpty();
+        });
   }
 
   @Test
@@ -250,11 +241,10 @@ class GuardMistakesTest {
   void generic_methods_and_fallbacks_are_no_mistake() {
     application("bulkhead=1")
         .withBean(Names.class)
-        .run(
-            context -> {
-              assertThat(context.getBean(Names.class).find("ada")).isEqualTo("cached");
-              assertThat(context.getBean(Names.class).all(Long.class)).isEmpty();
-            });
+        .run(context -> {
+          assertThat(context.getBean(Names.class).find("ada")).isEqualTo("cached");
+          assertThat(context.getBean(Names.class).all(Long.class)).isEmpty();
+        });
   }
 
   @Test

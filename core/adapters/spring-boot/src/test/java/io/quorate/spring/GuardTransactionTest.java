@@ -187,89 +187,80 @@ class GuardTransactionTest {
   @Test
   void a_failed_attempt_in_the_transaction_of_its_caller_rolls_that_back_and_is_not_repeated() {
     orders()
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
-              Callable<String> caller =
-                  () -> {
-                    assertThatThrownBy(() -> orders.required(failing(1, new IOException())))
-                        .isInstanceOf(IOException.class);
-                    return insert("caller");
-                  };
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
+          Callable<String> caller =
+              () -> {
+                assertThatThrownBy(() -> orders.required(failing(1, new IOException())))
+                    .isInstanceOf(IOException.class);
+                return insert("caller");
+              };
 
-              assertThatThrownBy(() -> orders.withoutGuard(caller))
-                  .isInstanceOf(UnexpectedRollbackException.class);
-              assertThat(attempts).hasValue(1);
-              assertThat(rows()).isEmpty();
-            });
+          assertThatThrownBy(() -> orders.withoutGuard(caller))
+              .isInstanceOf(UnexpectedRollbackException.class);
+          assertThat(attempts).hasValue(1);
+          assertThat(rows()).isEmpty();
+        });
   }
 
   @Test
   void an_outer_guard_repeats_the_whole_transaction() {
     orders()
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
-              Callable<String> work = failing(1, new IOException());
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
+          Callable<String> work = failing(1, new IOException());
 
-              orders.required(() -> orders.required(work));
+          orders.required(() -> orders.required(work));
 
-              assertThat(rows()).containsExactly("attempt 2");
-            });
+          assertThat(rows()).containsExactly("attempt 2");
+        });
   }
 
   @Test
   void attempts_that_do_not_join_the_transaction_of_their_caller_are_repeated() {
     orders()
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
-              Callable<String> remoteCall =
-                  () -> {
-                    throw new IOException("down");
-                  };
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
+          Callable<String> remoteCall =
+              () -> {
+                throw new IOException("down");
+              };
 
-              orders.withoutGuard(
-                  () -> {
-                    orders.separate(failing(1, new IOException()));
-                    orders.nested(failing(2, new IOException()));
-                    return insert(orders.withoutTransaction(remoteCall));
-                  });
+          orders.withoutGuard(() -> {
+            orders.separate(failing(1, new IOException()));
+            orders.nested(failing(2, new IOException()));
+            return insert(orders.withoutTransaction(remoteCall));
+          });
 
-              assertThat(rows()).containsExactlyInAnyOrder("attempt 2", "attempt 3", "fallback");
-              assertThat(guard(context).stats().retries()).isEqualTo(5);
-            });
+          assertThat(rows()).containsExactlyInAnyOrder("attempt 2", "attempt 3", "fallback");
+          assertThat(guard(context).stats().retries()).isEqualTo(5);
+        });
   }
 
   @Test
   void ignored_exceptions_follow_the_rules_of_spring() {
     orders("ignored-exceptions=java.io.FileNotFoundException,java.lang.ArithmeticException")
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
-              for (Exception answer :
-                  List.of(new FileNotFoundException(), new ArithmeticException())) {
-                assertThatThrownBy(() -> orders.required(failing(9, answer))).isSameAs(answer);
-              }
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
+          for (Exception answer : List.of(new FileNotFoundException(), new ArithmeticException())) {
+            assertThatThrownBy(() -> orders.required(failing(9, answer))).isSameAs(answer);
+          }
 
-              assertThat(rows())
-                  .as("the row of the checked exception")
-                  .containsExactly("attempt 1");
-            });
+          assertThat(rows()).as("the row of the checked exception").containsExactly("attempt 1");
+        });
   }
 
   @Test
   void an_exception_of_no_rollback_for_commits_and_is_the_answer() {
     orders("breaker.window=1")
-        .run(
-            context -> {
-              IOException answer = new IOException();
+        .run(context -> {
+          IOException answer = new IOException();
 
-              assertThatThrownBy(() -> context.getBean(Orders.class).lenient(failing(9, answer)))
-                  .isSameAs(answer);
-              assertThat(rows()).containsExactly("attempt 1");
-              assertThat(guard(context).breaker().orElseThrow().stats().openings()).isZero();
-            });
+          assertThatThrownBy(() -> context.getBean(Orders.class).lenient(failing(9, answer)))
+              .isSameAs(answer);
+          assertThat(rows()).containsExactly("attempt 1");
+          assertThat(guard(context).breaker().orElseThrow().stats().openings()).isZero();
+        });
   }
 
   private static void afterCommit(Runnable action) {
@@ -286,21 +277,19 @@ class GuardTransactionTest {
   @Test
   void a_failure_after_the_commit_is_neither_repeated_nor_passed_to_the_fallback() {
     orders()
-        .run(
-            context -> {
-              Callable<String> work =
-                  () -> {
-                    afterCommit(
-                        () -> {
-                          throw new IllegalStateException("no mail");
-                        });
-                    return insert("order");
-                  };
+        .run(context -> {
+          Callable<String> work =
+              () -> {
+                afterCommit(() -> {
+                  throw new IllegalStateException("no mail");
+                });
+                return insert("order");
+              };
 
-              assertThatThrownBy(() -> context.getBean(Orders.class).lenient(work))
-                  .hasMessage("no mail");
-              assertThat(rows()).containsExactly("order");
-            });
+          assertThatThrownBy(() -> context.getBean(Orders.class).lenient(work))
+              .hasMessage("no mail");
+          assertThat(rows()).containsExactly("order");
+        });
   }
 
   /** Guards of each shape whose timers the test fires by hand. */
@@ -328,17 +317,16 @@ class GuardTransactionTest {
           .withBean("ranker", Guard.class, () -> guard)
           .withBean(DataSourceTransactionManager.class, source)
           .withBean(Orders.class)
-          .run(
-              context -> {
-                Callable<String> work =
-                    () -> {
-                      afterCommit(() -> timers.forEach(Runnable::run));
-                      return insert("order");
-                    };
+          .run(context -> {
+            Callable<String> work =
+                () -> {
+                  afterCommit(() -> timers.forEach(Runnable::run));
+                  return insert("order");
+                };
 
-                assertThat(context.getBean(Orders.class).required(work)).isEqualTo("order");
-                assertThat(guard.stats().timeouts()).isZero();
-              });
+            assertThat(context.getBean(Orders.class).required(work)).isEqualTo("order");
+            assertThat(guard.stats().timeouts()).isZero();
+          });
     }
     assertThat(rows()).hasSize(4);
   }
@@ -346,58 +334,55 @@ class GuardTransactionTest {
   @Test
   void a_time_limit_rolls_back_the_transaction_of_a_called_bean_but_not_a_later_one() {
     orders("deadline=100ms")
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
-              Callable<String> facade =
-                  () -> {
-                    try {
-                      return orders.withoutGuard(this::insertAndHang);
-                    } finally {
-                      orders.withoutGuard(() -> insert("failure noted"));
-                    }
-                  };
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
+          Callable<String> facade =
+              () -> {
+                try {
+                  return orders.withoutGuard(this::insertAndHang);
+                } finally {
+                  orders.withoutGuard(() -> insert("failure noted"));
+                }
+              };
 
-              assertThat(orders.withoutTransaction(facade)).isEqualTo("fallback");
-              assertThat(rows()).containsOnly("failure noted");
-            });
+          assertThat(orders.withoutTransaction(facade)).isEqualTo("fallback");
+          assertThat(rows()).containsOnly("failure noted");
+        });
   }
 
   @Test
   void a_time_limit_that_interrupts_a_called_bean_rolls_back_the_transaction_that_it_has_joined() {
     orders("timeout=100ms")
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
-              Callable<String> facade =
-                  () -> {
-                    attempts.incrementAndGet();
-                    return orders.withoutGuard(this::insertAndHang);
-                  };
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
+          Callable<String> facade =
+              () -> {
+                attempts.incrementAndGet();
+                return orders.withoutGuard(this::insertAndHang);
+              };
 
-              assertThatThrownBy(() -> orders.withoutGuard(() -> orders.withoutTransaction(facade)))
-                  .isInstanceOf(UnexpectedRollbackException.class);
-              assertThat(attempts).hasValue(1);
-              assertThat(rows()).isEmpty();
-            });
+          assertThatThrownBy(() -> orders.withoutGuard(() -> orders.withoutTransaction(facade)))
+              .isInstanceOf(UnexpectedRollbackException.class);
+          assertThat(attempts).hasValue(1);
+          assertThat(rows()).isEmpty();
+        });
   }
 
   @Test
   void no_fallback_answers_for_a_stage_that_fails_after_the_commit() {
     orders()
-        .run(
-            context -> {
-              CompletableFuture<String> pending = new CompletableFuture<>();
-              CompletableFuture<String> written =
-                  context
-                      .getBean(Orders.class)
-                      .writeThenFallBack(() -> pending.thenApply(insert("order")::concat));
+        .run(context -> {
+          CompletableFuture<String> pending = new CompletableFuture<>();
+          CompletableFuture<String> written =
+              context
+                  .getBean(Orders.class)
+                  .writeThenFallBack(() -> pending.thenApply(insert("order")::concat));
 
-              pending.completeExceptionally(new IOException());
+          pending.completeExceptionally(new IOException());
 
-              assertThat(written).failsWithin(Duration.ofMinutes(1));
-              assertThat(rows()).containsExactly("order");
-            });
+          assertThat(written).failsWithin(Duration.ofMinutes(1));
+          assertThat(rows()).containsExactly("order");
+        });
   }
 
   @Configuration
@@ -419,70 +404,65 @@ class GuardTransactionTest {
     orders()
         .withUserConfiguration(Threads.class)
         .withBean(Audit.class)
-        .run(
-            context -> {
-              assertThat(context.getBean(Audit.class).note(() -> insert("login")))
-                  .succeedsWithin(Duration.ofMinutes(1));
-              assertThat(rows()).containsExactly("login");
-            });
+        .run(context -> {
+          assertThat(context.getBean(Audit.class).note(() -> insert("login")))
+              .succeedsWithin(Duration.ofMinutes(1));
+          assertThat(rows()).containsExactly("login");
+        });
   }
 
   @Test
   void an_interrupt_from_before_a_transaction_rolls_it_back_only_if_it_strikes_there() {
     orders("deadline=100ms")
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
-              Callable<String> facade =
-                  () -> {
-                    while (!Thread.currentThread().isInterrupted()) {
-                      LockSupport.park();
-                    }
-                    orders.withoutGuard(() -> insert("whole"));
-                    return orders.withoutGuard(this::insertAndHang);
-                  };
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
+          Callable<String> facade =
+              () -> {
+                while (!Thread.currentThread().isInterrupted()) {
+                  LockSupport.park();
+                }
+                orders.withoutGuard(() -> insert("whole"));
+                return orders.withoutGuard(this::insertAndHang);
+              };
 
-              assertThat(orders.withoutTransaction(facade)).isEqualTo("fallback");
-              assertThat(rows()).containsOnly("whole");
-            });
+          assertThat(orders.withoutTransaction(facade)).isEqualTo("fallback");
+          assertThat(rows()).containsOnly("whole");
+        });
   }
 
   @Test
   void a_stage_that_fails_after_the_commit_is_repeated_only_if_that_was_read_only() {
     orders()
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
-              CompletableFuture<String> pending = new CompletableFuture<>();
-              CompletableFuture<String> written =
-                  orders.writeThen(() -> pending.thenApply(insert("order")::concat));
-              CompletableFuture<String> read =
-                  orders.readThen(
-                      () ->
-                          pending.isDone() ? CompletableFuture.completedFuture("again") : pending);
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
+          CompletableFuture<String> pending = new CompletableFuture<>();
+          CompletableFuture<String> written =
+              orders.writeThen(() -> pending.thenApply(insert("order")::concat));
+          CompletableFuture<String> read =
+              orders.readThen(
+                  () -> pending.isDone() ? CompletableFuture.completedFuture("again") : pending);
 
-              pending.completeExceptionally(new IOException());
+          pending.completeExceptionally(new IOException());
 
-              assertThat(written).failsWithin(Duration.ofMinutes(1));
-              assertThat(read).succeedsWithin(Duration.ofMinutes(1)).isEqualTo("again");
-              assertThat(rows()).containsExactly("order");
-            });
+          assertThat(written).failsWithin(Duration.ofMinutes(1));
+          assertThat(read).succeedsWithin(Duration.ofMinutes(1)).isEqualTo("again");
+          assertThat(rows()).containsExactly("order");
+        });
   }
 
   @Test
   void the_transaction_and_the_guard_of_a_fallback_apply() {
     orders()
-        .run(
-            context -> {
-              Orders orders = context.getBean(Orders.class);
+        .run(context -> {
+          Orders orders = context.getBean(Orders.class);
 
-              assertThatThrownBy(
-                      () -> orders.failOverToTransaction(failing(1, new ArithmeticException())))
-                  .isInstanceOf(ArithmeticException.class);
-              orders.failOverToGuard(failing(1, new IOException()));
+          assertThatThrownBy(
+                  () -> orders.failOverToTransaction(failing(1, new ArithmeticException())))
+              .isInstanceOf(ArithmeticException.class);
+          orders.failOverToGuard(failing(1, new IOException()));
 
-              assertThat(rows()).containsExactly("attempt 2");
-            });
+          assertThat(rows()).containsExactly("attempt 2");
+        });
   }
 
   @Transactional
@@ -521,12 +501,11 @@ class GuardTransactionTest {
         .withBean(DataSourceTransactionManager.class, source)
         .withBean(CircularOrders.class)
         .withBean(Partner.class)
-        .run(
-            context -> {
-              context.getBean(Orders.class).required(failing(1, new IOException()));
+        .run(context -> {
+          context.getBean(Orders.class).required(failing(1, new IOException()));
 
-              assertThat(rows()).containsExactly("attempt 2");
-            });
+          assertThat(rows()).containsExactly("attempt 2");
+        });
   }
 
   /** Records the end of each reactive transaction. */
@@ -577,18 +556,17 @@ class GuardTransactionTest {
     retrying()
         .withBean(RecordingManager.class, () -> manager)
         .withBean(ReactiveOrders.class)
-        .run(
-            context -> {
-              ReactiveOrders orders = context.getBean(ReactiveOrders.class);
-              IOException down = new IOException();
+        .run(context -> {
+          ReactiveOrders orders = context.getBean(ReactiveOrders.class);
+          IOException down = new IOException();
 
-              orders.place(Mono.fromCallable(failing(1, down))).block();
-              assertThat(manager.ends).containsExactly("rollback", "commit");
+          orders.place(Mono.fromCallable(failing(1, down))).block();
+          assertThat(manager.ends).containsExactly("rollback", "commit");
 
-              Mono<String> joined =
-                  orders.withoutGuard(orders.place(Mono.fromCallable(failing(1, down))));
-              assertThatThrownBy(joined::block).hasCause(down);
-              assertThat(attempts).hasValue(1);
-            });
+          Mono<String> joined =
+              orders.withoutGuard(orders.place(Mono.fromCallable(failing(1, down))));
+          assertThatThrownBy(joined::block).hasCause(down);
+          assertThat(attempts).hasValue(1);
+        });
   }
 }

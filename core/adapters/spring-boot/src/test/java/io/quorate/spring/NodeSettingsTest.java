@@ -40,36 +40,34 @@ class NodeSettingsTest {
         Files.writeString(
             directory.resolve("rights"), "members local\nclient reader read store/prices\n");
     application("quorate.rights=" + rights)
-        .run(
-            context -> {
-              Cluster cluster = context.getBean(Cluster.class);
-              cluster.ready().join();
-              cluster.store("prices", Codec.STRING, Codec.STRING).put("tea", "9").join();
-              NodeId member = cluster.environment().self();
-              try (Environment client =
-                  Environment.real(EnvironmentOptions.of(NodeId.of("reader"), "quorate"))) {
-                client.transport().setPeer(member, cluster.environment().transport().address());
-                ConsistentStore<String, String> prices =
-                    Coordination.remote(client, List.of(member))
-                        .store("prices", Codec.STRING, Codec.STRING);
+        .run(context -> {
+          Cluster cluster = context.getBean(Cluster.class);
+          cluster.ready().join();
+          cluster.store("prices", Codec.STRING, Codec.STRING).put("tea", "9").join();
+          NodeId member = cluster.environment().self();
+          try (Environment client =
+              Environment.real(EnvironmentOptions.of(NodeId.of("reader"), "quorate"))) {
+            client.transport().setPeer(member, cluster.environment().transport().address());
+            ConsistentStore<String, String> prices =
+                Coordination.remote(client, List.of(member))
+                    .store("prices", Codec.STRING, Codec.STRING);
 
-                assertThat(prices.get("tea").join().orElseThrow().value()).isEqualTo("9");
-                assertThatThrownBy(prices.put("tea", "0")::join)
-                    .hasMessageContaining("no right to write store/prices");
-              }
-            });
+            assertThat(prices.get("tea").join().orElseThrow().value()).isEqualTo("9");
+            assertThatThrownBy(prices.put("tea", "0")::join)
+                .hasMessageContaining("no right to write store/prices");
+          }
+        });
   }
 
   @Test
   void the_operators_reach_the_node_and_empty_settings_mean_none() {
     for (String operators : List.of("", "ada, *")) {
       application("quorate.rights=", "quorate.operators=" + operators)
-          .run(
-              context ->
-                  assertThat(
-                          PeerAuthorizer.of(context.getBean(Environment.class))
-                              .isOperator(NodeId.of("bob")))
-                      .isEqualTo(!operators.isEmpty()));
+          .run(context ->
+              assertThat(
+                      PeerAuthorizer.of(context.getBean(Environment.class))
+                          .isOperator(NodeId.of("bob")))
+                  .isEqualTo(!operators.isEmpty()));
     }
   }
 
@@ -79,19 +77,17 @@ class NodeSettingsTest {
         EnvironmentOptions.of(NodeId.of("local"), "quorate").withDataDirectory(directory);
     application("quorate.rights=rights.conf")
         .withBean(Environment.class, () -> Environment.real(own))
-        .run(
-            context ->
-                assertThatThrownBy(() -> context.getBean(Cluster.class))
-                    .hasMessageContaining("quorate.rights cannot apply"));
+        .run(context ->
+            assertThatThrownBy(() -> context.getBean(Cluster.class))
+                .hasMessageContaining("quorate.rights cannot apply"));
   }
 
   @Test
   void a_missing_file_of_rights_keeps_the_node_from_starting() {
     application("quorate.rights=" + directory.resolve("absent"))
-        .run(
-            context ->
-                assertThatThrownBy(() -> context.getBean(Cluster.class))
-                    .hasMessageContaining("absent cannot be read"));
+        .run(context ->
+            assertThatThrownBy(() -> context.getBean(Cluster.class))
+                .hasMessageContaining("absent cannot be read"));
   }
 
   @Test
@@ -99,17 +95,15 @@ class NodeSettingsTest {
   void stores_on_disk_applies_to_the_stores_of_the_cluster() {
     String megabyte = "x".repeat(1_000_000);
     application("quorate.stores-on-disk=true")
-        .run(
-            context -> {
-              Cluster cluster = context.getBean(Cluster.class);
-              cluster.ready().join();
-              ConsistentStore<Long, String> files =
-                  cluster.store("files", Codec.LONG, Codec.STRING);
-              for (long key = 0; key < 200 && !hasSortedRun(); key++) {
-                files.put(key, megabyte).join();
-              }
-              assertThat(hasSortedRun()).isTrue();
-            });
+        .run(context -> {
+          Cluster cluster = context.getBean(Cluster.class);
+          cluster.ready().join();
+          ConsistentStore<Long, String> files = cluster.store("files", Codec.LONG, Codec.STRING);
+          for (long key = 0; key < 200 && !hasSortedRun(); key++) {
+            files.put(key, megabyte).join();
+          }
+          assertThat(hasSortedRun()).isTrue();
+        });
   }
 
   /** Only a store on disk writes such files. */

@@ -87,37 +87,34 @@ class QuorateAutoConfigurationTest {
 
   @Test
   void without_settings_a_node_keeps_a_value_by_itself() {
-    application.run(
-        context -> {
-          try (ConsistentStore<String, String> store = prices(context)) {
-            store.put("tea", "9.50").get(1, TimeUnit.MINUTES);
-            assertThat(store.get("tea").get(1, TimeUnit.MINUTES).orElseThrow().value())
-                .isEqualTo("9.50");
-          }
-          assertThat(context).hasSingleBean(MessageBus.class);
-        });
+    application.run(context -> {
+      try (ConsistentStore<String, String> store = prices(context)) {
+        store.put("tea", "9.50").get(1, TimeUnit.MINUTES);
+        assertThat(store.get("tea").get(1, TimeUnit.MINUTES).orElseThrow().value())
+            .isEqualTo("9.50");
+      }
+      assertThat(context).hasSingleBean(MessageBus.class);
+    });
   }
 
   @Test
   void the_settings_give_the_zone_of_the_node_and_of_the_leaders() {
     application
         .withPropertyValues("quorate.zone=us", "quorate.leader-zone=eu")
-        .run(
-            context -> {
-              Raft raft = context.getBean(Raft.class);
-              assertThat(raft.environment().zone()).contains("us");
-              assertThat(raft.options().leaderZone()).contains("eu");
-            });
+        .run(context -> {
+          Raft raft = context.getBean(Raft.class);
+          assertThat(raft.environment().zone()).contains("us");
+          assertThat(raft.options().leaderZone()).contains("eu");
+        });
   }
 
   @Test
   void a_setting_makes_calls_non_blocking() {
     application
         .withPropertyValues("quorate.non-blocking-calls=true")
-        .run(
-            context ->
-                assertThat(CallerBackpressure.of(context.getBean(Raft.class).environment()))
-                    .isEqualTo(CallerBackpressure.REFUSE));
+        .run(context ->
+            assertThat(CallerBackpressure.of(context.getBean(Raft.class).environment()))
+                .isEqualTo(CallerBackpressure.REFUSE));
   }
 
   @Test
@@ -127,12 +124,11 @@ class QuorateAutoConfigurationTest {
         .run(context -> assertThat(context.getBean(Raft.class).environment().zone()).isEmpty());
     application
         .withPropertyValues("quorate.leader-zone=eu west")
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .rootCause()
-                    .hasMessageContainingAll("quorate.leader-zone", "eu west"));
+        .run(context ->
+            assertThat(context)
+                .getFailure()
+                .rootCause()
+                .hasMessageContainingAll("quorate.leader-zone", "eu west"));
   }
 
   @Configuration
@@ -162,12 +158,11 @@ class QuorateAutoConfigurationTest {
   void an_application_may_have_several_stores_of_each_kind() {
     application
         .withUserConfiguration(Shop.class)
-        .run(
-            context -> {
-              assertThat(context).hasNotFailed();
-              context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
-              assertThat(quorumHints(context)).containsExactlyInAnyOrder("profiles", "carts");
-            });
+        .run(context -> {
+          assertThat(context).hasNotFailed();
+          context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
+          assertThat(quorumHints(context)).containsExactlyInAnyOrder("profiles", "carts");
+        });
   }
 
   private ApplicationContextRunner member(String name, int... ports) {
@@ -194,22 +189,19 @@ class QuorateAutoConfigurationTest {
     int[] ports = StablePorts.free(3);
 
     member("b", ports)
-        .run(
-            b -> {
-              ConsistentStore<String, String> added = prices(b);
-              member("c", ports)
-                  .run(
-                      c -> {
-                        prices(c);
-                        member("local", ports)
-                            .run(
-                                local -> {
-                                  prices(local);
-                                  added.ready().get(1, TimeUnit.MINUTES);
-                                  assertThat(added.get("tea").get(1, TimeUnit.MINUTES)).isPresent();
-                                });
-                      });
-            });
+        .run(b -> {
+          ConsistentStore<String, String> added = prices(b);
+          member("c", ports)
+              .run(c -> {
+                prices(c);
+                member("local", ports)
+                    .run(local -> {
+                      prices(local);
+                      added.ready().get(1, TimeUnit.MINUTES);
+                      assertThat(added.get("tea").get(1, TimeUnit.MINUTES)).isPresent();
+                    });
+              });
+        });
   }
 
   static class Jobs {
@@ -230,37 +222,35 @@ class QuorateAutoConfigurationTest {
     application
         .withBean(Runnable.class, () -> () -> {})
         .withUserConfiguration(Jobs.class)
-        .run(
-            context -> {
-              Duration timeout = Duration.ofMinutes(1);
-              Coordination shared = context.getBean(Coordination.class);
+        .run(context -> {
+          Duration timeout = Duration.ofMinutes(1);
+          Coordination shared = context.getBean(Coordination.class);
 
-              assertThat(shared.lock("stock").acquire(timeout).join()).isPresent();
-              assertThat(shared.semaphore("gpus", 2).acquire(2, timeout).join()).isPresent();
-              assertThat(context.getBean(SharedLimit.class).acquire(1, timeout).join()).isTrue();
-              assertThat(context.getBean(NodeList.class).current().join())
-                  .containsExactly(NodeId.of("local"));
-              assertThat(context.getBean(Boot3Health.class).node().details())
-                  .containsKey("coordination");
-            });
+          assertThat(shared.lock("stock").acquire(timeout).join()).isPresent();
+          assertThat(shared.semaphore("gpus", 2).acquire(2, timeout).join()).isPresent();
+          assertThat(context.getBean(SharedLimit.class).acquire(1, timeout).join()).isTrue();
+          assertThat(context.getBean(NodeList.class).current().join())
+              .containsExactly(NodeId.of("local"));
+          assertThat(context.getBean(Boot3Health.class).node().details())
+              .containsKey("coordination");
+        });
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void the_application_may_open_the_coordination_outside_a_bean(boolean storeFirst) {
-    application.run(
-        context -> {
-          if (storeFirst) {
-            context.getBean(Cluster.class);
-          }
-          Raft raft = context.getBean(Raft.class);
-          Coordination own = Coordination.open(raft, List.of(raft.self()));
+    application.run(context -> {
+      if (storeFirst) {
+        context.getBean(Cluster.class);
+      }
+      Raft raft = context.getBean(Raft.class);
+      Coordination own = Coordination.open(raft, List.of(raft.self()));
 
-          prices(context).put("tea", "9.50").get(1, TimeUnit.MINUTES);
-          assertThat(own.lock("stock").acquire(Duration.ofMinutes(1)).join()).isPresent();
-          assertThatThrownBy(() -> Coordination.open(raft, List.of(raft.self())))
-              .hasMessageContaining("already open");
-        });
+      prices(context).put("tea", "9.50").get(1, TimeUnit.MINUTES);
+      assertThat(own.lock("stock").acquire(Duration.ofMinutes(1)).join()).isPresent();
+      assertThatThrownBy(() -> Coordination.open(raft, List.of(raft.self())))
+          .hasMessageContaining("already open");
+    });
   }
 
   @Test
@@ -269,23 +259,20 @@ class QuorateAutoConfigurationTest {
     int[] ports = StablePorts.free(3);
 
     member("b", ports)
-        .run(
-            b -> {
-              orders(b);
-              member("c", ports)
-                  .run(
-                      c -> {
-                        SharedCounter added = orders(c);
-                        member("local", ports)
-                            .run(
-                                local -> {
-                                  awaitThreeVoters(local.getBean(Coordination.class));
-                                  c.getBean(Coordination.class).ready().get(1, TimeUnit.MINUTES);
-                                  assertThat(added.get().get(1, TimeUnit.MINUTES)).isEqualTo(7);
-                                  assertThat(c.getBean(NodeList.class).current().join()).hasSize(3);
-                                });
-                      });
-            });
+        .run(b -> {
+          orders(b);
+          member("c", ports)
+              .run(c -> {
+                SharedCounter added = orders(c);
+                member("local", ports)
+                    .run(local -> {
+                      awaitThreeVoters(local.getBean(Coordination.class));
+                      c.getBean(Coordination.class).ready().get(1, TimeUnit.MINUTES);
+                      assertThat(added.get().get(1, TimeUnit.MINUTES)).isEqualTo(7);
+                      assertThat(c.getBean(NodeList.class).current().join()).hasSize(3);
+                    });
+              });
+        });
   }
 
   private static SharedCounter orders(ApplicationContext context) {
@@ -296,12 +283,11 @@ class QuorateAutoConfigurationTest {
     CompletableFuture<Void> grown = new CompletableFuture<>();
     coordination
         .node()
-        .listen(
-            status -> {
-              if (status.configuration().voters().size() == 3) {
-                grown.complete(null);
-              }
-            });
+        .listen(status -> {
+          if (status.configuration().voters().size() == 3) {
+            grown.complete(null);
+          }
+        });
     grown.get(2, TimeUnit.MINUTES);
   }
 
@@ -311,56 +297,50 @@ class QuorateAutoConfigurationTest {
     String successor = "quorate.members.d=127.0.0.1:" + StablePorts.free(1)[0];
     application.run(alone -> prices(alone).put("tea", "9.50").get(1, TimeUnit.MINUTES));
     member("local", ports)
-        .run(
-            local -> {
-              prices(local).ready().get(1, TimeUnit.MINUTES);
-              Coordination shared = local.getBean(Coordination.class);
-              member("b", ports)
-                  .run(
-                      b -> {
-                        prices(b);
-                        member("c", ports).run(c -> awaitVoters(prices(c), "b", "c", "local"));
-                        ApplicationContextRunner newcomer =
-                            application.withPropertyValues(
-                                "quorate.node=d",
-                                "quorate.directory=" + directory.resolve("d"),
-                                "quorate.initial-members=local",
-                                "quorate.members.local=127.0.0.1:" + ports[0],
-                                "quorate.members.b=127.0.0.1:" + ports[1],
-                                successor);
-                        // It restarts while it still waits for an answer from c.
-                        newcomer.run(d -> prices(d).ready().get(1, TimeUnit.MINUTES));
-                        newcomer.run(
-                            d -> {
-                              ConsistentStore<String, String> moved = prices(d);
-                              awaitRemoval(shared.nodes(), NodeId.of("c"));
-                              awaitVoters(moved, "b", "d", "local");
-                            });
-                      });
-              member("b", ports)
-                  .run(
-                      b -> {
-                        assertThat(prices(b).get("tea").get(1, TimeUnit.MINUTES)).isPresent();
-                        assertThat(shared.nodes().current().join()).doesNotContain(NodeId.of("c"));
-                        assertThat(b.getBean(QuorateEndpoint.class).nodes().toString())
-                            .contains("node=local, state=up", "node=d, state=silent")
-                            .doesNotContain("9.50");
-                      });
-            });
+        .run(local -> {
+          prices(local).ready().get(1, TimeUnit.MINUTES);
+          Coordination shared = local.getBean(Coordination.class);
+          member("b", ports)
+              .run(b -> {
+                prices(b);
+                member("c", ports).run(c -> awaitVoters(prices(c), "b", "c", "local"));
+                ApplicationContextRunner newcomer =
+                    application.withPropertyValues(
+                        "quorate.node=d",
+                        "quorate.directory=" + directory.resolve("d"),
+                        "quorate.initial-members=local",
+                        "quorate.members.local=127.0.0.1:" + ports[0],
+                        "quorate.members.b=127.0.0.1:" + ports[1],
+                        successor);
+                // It restarts while it still waits for an answer from c.
+                newcomer.run(d -> prices(d).ready().get(1, TimeUnit.MINUTES));
+                newcomer.run(d -> {
+                  ConsistentStore<String, String> moved = prices(d);
+                  awaitRemoval(shared.nodes(), NodeId.of("c"));
+                  awaitVoters(moved, "b", "d", "local");
+                });
+              });
+          member("b", ports)
+              .run(b -> {
+                assertThat(prices(b).get("tea").get(1, TimeUnit.MINUTES)).isPresent();
+                assertThat(shared.nodes().current().join()).doesNotContain(NodeId.of("c"));
+                assertThat(b.getBean(QuorateEndpoint.class).nodes().toString())
+                    .contains("node=local, state=up", "node=d, state=silent")
+                    .doesNotContain("9.50");
+              });
+        });
   }
 
   private static void awaitRemoval(NodeList nodes, NodeId node) throws Exception {
     CompletableFuture<Void> removed = new CompletableFuture<>();
-    nodes.listen(
-        perhapsOld ->
-            nodes
-                .current()
-                .whenComplete(
-                    (listed, failure) -> {
-                      if (failure == null && !listed.contains(node)) {
-                        removed.complete(null);
-                      }
-                    }));
+    nodes.listen(perhapsOld ->
+        nodes
+            .current()
+            .whenComplete((listed, failure) -> {
+              if (failure == null && !listed.contains(node)) {
+                removed.complete(null);
+              }
+            }));
     removed.get(2, TimeUnit.MINUTES);
   }
 
@@ -369,13 +349,12 @@ class QuorateAutoConfigurationTest {
     CompletableFuture<Void> changed = new CompletableFuture<>();
     store
         .node()
-        .listen(
-            status -> {
-              if (List.copyOf(status.configuration().voters()).equals(wanted)
-                  && !status.configuration().isJoint()) {
-                changed.complete(null);
-              }
-            });
+        .listen(status -> {
+          if (List.copyOf(status.configuration().voters()).equals(wanted)
+              && !status.configuration().isJoint()) {
+            changed.complete(null);
+          }
+        });
     changed.get(2, TimeUnit.MINUTES);
     store.ready().get(1, TimeUnit.MINUTES);
   }
@@ -384,14 +363,13 @@ class QuorateAutoConfigurationTest {
   void topics_use_the_options_of_the_application() {
     application
         .withBean(TopicsOptions.class, () -> TopicsOptions.defaults().withMaxCommandBytes(1_024))
-        .run(
-            context -> {
-              MessageBus bus = context.getBean(MessageBus.class);
-              bus.create("mails", TopicOptions.of(TopicKind.DURABLE)).join();
+        .run(context -> {
+          MessageBus bus = context.getBean(MessageBus.class);
+          bus.create("mails", TopicOptions.of(TopicKind.DURABLE)).join();
 
-              assertThatThrownBy(() -> bus.publish("mails", Message.of("x".repeat(2_000))).join())
-                  .hasCauseInstanceOf(RefusedException.class);
-            });
+          assertThatThrownBy(() -> bus.publish("mails", Message.of("x".repeat(2_000))).join())
+              .hasCauseInstanceOf(RefusedException.class);
+        });
   }
 
   private static QuorumStore<String, String> profiles(ApplicationContext context) {
@@ -407,34 +385,29 @@ class QuorateAutoConfigurationTest {
     int[] ports = StablePorts.free(3);
 
     member("local", ports)
-        .run(
-            local -> {
-              QuorumStore<String, String> first = profiles(local);
-              assertThat(first.get("ada", read).get(1, TimeUnit.MINUTES).value())
-                  .hasValue("London");
-              member("b", ports)
-                  .run(
-                      b -> {
-                        profiles(b);
-                        member("c", ports)
-                            .run(
-                                c -> {
-                                  QuorumStore<String, String> added = profiles(c);
-                                  // A move may end before a node that starts slowly has its keys.
-                                  while (added.placement().get(1, TimeUnit.MINUTES).isMoving()
-                                      || added.placement().join().nodes().size() < 3
-                                      || added.status().join().keys() == 0) {
-                                    TimeUnit.MILLISECONDS.sleep(50);
-                                  }
-                                  assertThat(added.status().join().keys()).isEqualTo(1);
-                                });
-                      });
-            });
-    application.run(
-        context ->
-            assertThat(profiles(context).placement().get(1, TimeUnit.MINUTES).nodes())
-                .as("without the settings of the grown cluster")
-                .hasSize(3));
+        .run(local -> {
+          QuorumStore<String, String> first = profiles(local);
+          assertThat(first.get("ada", read).get(1, TimeUnit.MINUTES).value()).hasValue("London");
+          member("b", ports)
+              .run(b -> {
+                profiles(b);
+                member("c", ports)
+                    .run(c -> {
+                      QuorumStore<String, String> added = profiles(c);
+                      // A move may end before a node that starts slowly has its keys.
+                      while (added.placement().get(1, TimeUnit.MINUTES).isMoving()
+                          || added.placement().join().nodes().size() < 3
+                          || added.status().join().keys() == 0) {
+                        TimeUnit.MILLISECONDS.sleep(50);
+                      }
+                      assertThat(added.status().join().keys()).isEqualTo(1);
+                    });
+              });
+        });
+    application.run(context ->
+        assertThat(profiles(context).placement().get(1, TimeUnit.MINUTES).nodes())
+            .as("without the settings of the grown cluster")
+            .hasSize(3));
   }
 
   private static List<String> quorumHints(ApplicationContext context) {
@@ -450,58 +423,51 @@ class QuorateAutoConfigurationTest {
         new QuorateProperties(
             "a", "c", "d", null, Map.of("a", "127.0.0.1:0"), false, null, Map.of());
     assertThat(
-            named.self(
-                () -> {
-                  throw new IllegalStateException("this host has no name");
-                }))
+            named.self(() -> {
+              throw new IllegalStateException("this host has no name");
+            }))
         .isEqualTo(NodeId.of("a"));
   }
 
   @Test
   void no_bean_has_a_name_that_others_might_use() {
-    application.run(
-        context ->
-            assertThat(
-                    Arrays.stream(context.getBeanDefinitionNames())
-                        .filter(
-                            name -> {
-                              Class<?> type = context.getType(name);
-                              return type != null && type.getName().startsWith("io.quorate");
-                            }))
-                .isNotEmpty()
-                .allMatch(name -> name.startsWith("quorate") || name.contains("io.quorate.")));
+    application.run(context ->
+        assertThat(
+                Arrays.stream(context.getBeanDefinitionNames())
+                    .filter(name -> {
+                      Class<?> type = context.getType(name);
+                      return type != null && type.getName().startsWith("io.quorate");
+                    }))
+            .isNotEmpty()
+            .allMatch(name -> name.startsWith("quorate") || name.contains("io.quorate.")));
   }
 
   @Test
   void a_wrong_setting_is_named_with_its_value() {
     application
         .withPropertyValues("quorate.node=b", "quorate.members.a=127.0.0.1:0")
-        .run(
-            context ->
-                assertThatThrownBy(() -> context.getBean(Environment.class))
-                    .rootCause()
-                    .hasMessage("quorate.node must be one of quorate.members [a], was b"));
+        .run(context ->
+            assertThatThrownBy(() -> context.getBean(Environment.class))
+                .rootCause()
+                .hasMessage("quorate.node must be one of quorate.members [a], was b"));
     application
         .withPropertyValues("quorate.node=a", "quorate.members.a=nowhere")
-        .run(
-            context ->
-                assertThatThrownBy(() -> context.getBean(Environment.class))
-                    .rootCause()
-                    .hasMessageContaining("nowhere"));
+        .run(context ->
+            assertThatThrownBy(() -> context.getBean(Environment.class))
+                .rootCause()
+                .hasMessageContaining("nowhere"));
     application
         .withPropertyValues("quorate.node=a", "quorate.members.a=shop-0:7400")
-        .run(
-            context ->
-                assertThatThrownBy(() -> context.getBean(Environment.class))
-                    .rootCause()
-                    .hasMessageContaining("quorate.tls is missing"));
+        .run(context ->
+            assertThatThrownBy(() -> context.getBean(Environment.class))
+                .rootCause()
+                .hasMessageContaining("quorate.tls is missing"));
     application
         .withPropertyValues("quorate.tls.certificates=tls.crt", "quorate.tls.private-key=tls.key")
-        .run(
-            context ->
-                assertThatThrownBy(() -> context.getBean(Environment.class))
-                    .rootCause()
-                    .hasMessageContaining("quorate.tls.authorities is missing"));
+        .run(context ->
+            assertThatThrownBy(() -> context.getBean(Environment.class))
+                .rootCause()
+                .hasMessageContaining("quorate.tls.authorities is missing"));
   }
 
   @Test
@@ -512,13 +478,12 @@ class QuorateAutoConfigurationTest {
               "quorate.node=a",
               "quorate.members.a=127.0.0.1:0",
               "quorate.members.b=127.0.0.1:" + unreachable.getLocalPort())
-          .run(
-              context -> {
-                prices(context);
-                AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
-                assertThat(readiness(context.getBean(ApplicationAvailabilityBean.class)))
-                    .isEqualTo(ReadinessState.REFUSING_TRAFFIC);
-              });
+          .run(context -> {
+            prices(context);
+            AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
+            assertThat(readiness(context.getBean(ApplicationAvailabilityBean.class)))
+                .isEqualTo(ReadinessState.REFUSING_TRAFFIC);
+          });
     }
   }
 
@@ -526,21 +491,19 @@ class QuorateAutoConfigurationTest {
   void balancers_come_from_the_settings() {
     application
         .withPropertyValues("quorate.balancers.models.urls=http://m1,http://m2,")
-        .run(
-            context -> {
-              QuorateBalancers balancers = context.getBean(QuorateBalancers.class);
-              assertThat(balancers.get("models").state(URI.create("http://m2"))).isPresent();
-              assertThat(balancers.get("models").stats().replicas()).hasSize(2);
-            });
+        .run(context -> {
+          QuorateBalancers balancers = context.getBean(QuorateBalancers.class);
+          assertThat(balancers.get("models").state(URI.create("http://m2"))).isPresent();
+          assertThat(balancers.get("models").stats().replicas()).hasSize(2);
+        });
   }
 
   @Test
   void a_node_of_the_application_takes_the_place_of_ours() {
     application
         .withBean("mine", Environment.class, () -> QuorateAutoConfigurationTest.node())
-        .run(
-            context ->
-                assertThat(context.getBean(Environment.class).self().value()).isEqualTo("mine"));
+        .run(context ->
+            assertThat(context.getBean(Environment.class).self().value()).isEqualTo("mine"));
   }
 
   private static Environment node() {
@@ -557,16 +520,13 @@ class QuorateAutoConfigurationTest {
   @Test
   void stores_and_topics_open_at_the_start_despite_lazy_initialization() {
     application
-        .withInitializer(
-            context ->
-                context.addBeanFactoryPostProcessor(
-                    new LazyInitializationBeanFactoryPostProcessor()))
+        .withInitializer(context ->
+            context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor()))
         .withUserConfiguration(Shop.class, Mailer.class)
-        .run(
-            context ->
-                assertThat(context.getBeanFactory().getSingletonNames())
-                    .contains("profiles", "seen", "quorateTopics")
-                    .doesNotContain("quorateCoordination"));
+        .run(context ->
+            assertThat(context.getBeanFactory().getSingletonNames())
+                .contains("profiles", "seen", "quorateTopics")
+                .doesNotContain("quorateCoordination"));
   }
 
   /** Declares beans by types of other libraries, as users of the adapters do. */
@@ -586,69 +546,62 @@ class QuorateAutoConfigurationTest {
   @Test
   void a_bean_that_is_made_from_the_coordination_opens_despite_lazy_initialization() {
     application
-        .withInitializer(
-            context ->
-                context.addBeanFactoryPostProcessor(
-                    new LazyInitializationBeanFactoryPostProcessor()))
+        .withInitializer(context ->
+            context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor()))
         .withUserConfiguration(Adapters.class)
-        .run(
-            context ->
-                assertThat(context.getBeanFactory().getSingletonNames())
-                    .contains("visits", "quorateCoordination")
-                    .doesNotContain("title"));
+        .run(context ->
+            assertThat(context.getBeanFactory().getSingletonNames())
+                .contains("visits", "quorateCoordination")
+                .doesNotContain("title"));
   }
 
   @Test
   void a_store_that_the_application_has_closed_does_not_count_for_the_health() {
-    application.run(
-        context -> {
-          ConsistentStore<String, String> store = prices(context);
-          store.ready().get(1, TimeUnit.MINUTES);
-          store.close();
-          long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
-          while (store.node().failure().isEmpty()) {
-            assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
-            Thread.onSpinWait();
-          }
-          store.ended().get(1, TimeUnit.MINUTES);
-          context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
-          assertThat(context.getBean(Boot3Health.class).node().state().condition())
-              .isEqualTo(QuorateHealth.Condition.UP);
-          assertThat(context.getBean(Boot3Health.class).node().details())
-              .doesNotContainKey("prices");
-        });
+    application.run(context -> {
+      ConsistentStore<String, String> store = prices(context);
+      store.ready().get(1, TimeUnit.MINUTES);
+      store.close();
+      long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
+      while (store.node().failure().isEmpty()) {
+        assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
+        Thread.onSpinWait();
+      }
+      store.ended().get(1, TimeUnit.MINUTES);
+      context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
+      assertThat(context.getBean(Boot3Health.class).node().state().condition())
+          .isEqualTo(QuorateHealth.Condition.UP);
+      assertThat(context.getBean(Boot3Health.class).node().details()).doesNotContainKey("prices");
+    });
   }
 
   @Test
   void the_health_names_a_store_that_has_no_quorum() {
-    application.run(
-        context -> {
-          Cluster cluster = context.getBean(Cluster.class);
-          cluster.ready().get(1, TimeUnit.MINUTES);
-          Report alone =
-              Report.of("ready", true).with("spare", 1).with("members", List.of("local", "b", "c"));
-          Admin.of(cluster.environment())
-              .register("quorum", "features", () -> CompletableFuture.completedFuture(alone));
+    application.run(context -> {
+      Cluster cluster = context.getBean(Cluster.class);
+      cluster.ready().get(1, TimeUnit.MINUTES);
+      Report alone =
+          Report.of("ready", true).with("spare", 1).with("members", List.of("local", "b", "c"));
+      Admin.of(cluster.environment())
+          .register("quorum", "features", () -> CompletableFuture.completedFuture(alone));
 
-          QuorateHealth.State state = context.getBean(Boot3Health.class).node().state();
+      QuorateHealth.State state = context.getBean(Boot3Health.class).node().state();
 
-          assertThat(state.condition()).isEqualTo(QuorateHealth.Condition.OUT_OF_SERVICE);
-          assertThat(state.details()).containsEntry("problem", "quorum features has no quorum");
-        });
+      assertThat(state.condition()).isEqualTo(QuorateHealth.Condition.OUT_OF_SERVICE);
+      assertThat(state.details()).containsEntry("problem", "quorum features has no quorum");
+    });
   }
 
   @Test
   void the_hooks_of_the_environment_run_before_spring_closes_the_stores() {
     CompletableFuture<Long> written = new CompletableFuture<>();
-    application.run(
-        context -> {
-          QuorumStore<String, String> store = profiles(context);
-          Cluster cluster = context.getBean(Cluster.class);
-          cluster.ready().get(1, TimeUnit.MINUTES);
-          cluster
-              .environment()
-              .onClose(() -> store.put("last", "words").thenRun(() -> written.complete(1L)));
-        });
+    application.run(context -> {
+      QuorumStore<String, String> store = profiles(context);
+      Cluster cluster = context.getBean(Cluster.class);
+      cluster.ready().get(1, TimeUnit.MINUTES);
+      cluster
+          .environment()
+          .onClose(() -> store.put("last", "words").thenRun(() -> written.complete(1L)));
+    });
 
     assertThat(written).isCompleted();
   }
@@ -656,25 +609,24 @@ class QuorateAutoConfigurationTest {
   @Test
   void work_under_a_lock_can_publish_while_spring_closes() {
     CompletableFuture<Void> published = new CompletableFuture<>();
-    application.run(
-        context -> {
-          Coordination shared = context.getBean(Coordination.class);
-          MessageBus bus = context.getBean(MessageBus.class);
-          context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
-          bus.create("bills", TopicOptions.of(TopicKind.DURABLE)).get(1, TimeUnit.MINUTES);
-          CompletableFuture<Void> begun = new CompletableFuture<>();
-          shared
-              .lock("billing")
-              .withLock(
-                  Duration.ofMinutes(1),
-                  held -> {
-                    begun.complete(null);
-                    return held.lost()
-                        .thenCompose(asked -> bus.publish("bills", Message.of("last")))
-                        .thenRun(() -> published.complete(null));
-                  });
-          begun.get(1, TimeUnit.MINUTES);
-        });
+    application.run(context -> {
+      Coordination shared = context.getBean(Coordination.class);
+      MessageBus bus = context.getBean(MessageBus.class);
+      context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
+      bus.create("bills", TopicOptions.of(TopicKind.DURABLE)).get(1, TimeUnit.MINUTES);
+      CompletableFuture<Void> begun = new CompletableFuture<>();
+      shared
+          .lock("billing")
+          .withLock(
+              Duration.ofMinutes(1),
+              held -> {
+                begun.complete(null);
+                return held.lost()
+                    .thenCompose(asked -> bus.publish("bills", Message.of("last")))
+                    .thenRun(() -> published.complete(null));
+              });
+      begun.get(1, TimeUnit.MINUTES);
+    });
 
     assertThat(published).isCompleted();
   }
@@ -709,12 +661,11 @@ class QuorateAutoConfigurationTest {
         .withPropertyValues(
             "quorate.balancers.models.urls=localhost:8080",
             "quorate.balancers.models.health-path=/up")
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .rootCause()
-                    .hasMessageContaining("quorate.balancers.models.urls"));
+        .run(context ->
+            assertThat(context)
+                .getFailure()
+                .rootCause()
+                .hasMessageContaining("quorate.balancers.models.urls"));
   }
 
   @Test
@@ -743,16 +694,13 @@ class QuorateAutoConfigurationTest {
 
   @Test
   void a_child_context_reports_the_stores_of_its_parent() {
-    application.run(
-        parent -> {
-          prices(parent);
-          application
-              .withParent(parent)
-              .run(
-                  child ->
-                      assertThat(child.getBean(Boot3Health.class).node().details())
-                          .containsKey("prices"));
-        });
+    application.run(parent -> {
+      prices(parent);
+      application
+          .withParent(parent)
+          .run(child ->
+              assertThat(child.getBean(Boot3Health.class).node().details()).containsKey("prices"));
+    });
   }
 
   static class Clients {
@@ -782,28 +730,25 @@ class QuorateAutoConfigurationTest {
   @Test
   void the_health_lists_the_open_breakers_of_every_registry() {
     clients()
-        .run(
-            context -> {
-              context.getBean("outer", BreakerRegistry.class).breaker("mail").forceOpen();
-              assertThat(context.getBean(Boot3Health.class).node().details())
-                  .containsEntry("openBreakers", List.of("mail"));
-            });
+        .run(context -> {
+          context.getBean("outer", BreakerRegistry.class).breaker("mail").forceOpen();
+          assertThat(context.getBean(Boot3Health.class).node().details())
+              .containsEntry("openBreakers", List.of("mail"));
+        });
   }
 
   @Test
   void a_configured_balancer_that_is_also_a_bean_counts_once() {
     clients()
-        .run(
-            context -> {
-              LoadBalancer<URI> models = context.getBean(QuorateBalancers.class).get("models");
-              long now = System.nanoTime();
-              models.done(models.pick(0, Tried.none(), now), Outcome.SUCCESS, now);
-              SimpleMeterRegistry registry = context.getBean(SimpleMeterRegistry.class);
-              context.getBean(ResilienceMeters.class).bindTo(registry);
-              assertThat(
-                      registry.get("resilience.balancer.replica.calls").functionCounter().count())
-                  .isEqualTo(1);
-            });
+        .run(context -> {
+          LoadBalancer<URI> models = context.getBean(QuorateBalancers.class).get("models");
+          long now = System.nanoTime();
+          models.done(models.pick(0, Tried.none(), now), Outcome.SUCCESS, now);
+          SimpleMeterRegistry registry = context.getBean(SimpleMeterRegistry.class);
+          context.getBean(ResilienceMeters.class).bindTo(registry);
+          assertThat(registry.get("resilience.balancer.replica.calls").functionCounter().count())
+              .isEqualTo(1);
+        });
   }
 
   private static final class Client implements SmartLifecycle {
@@ -836,16 +781,14 @@ class QuorateAutoConfigurationTest {
     CompletableFuture<Boolean> usable = new CompletableFuture<>();
     application
         .withBean(Client.class, () -> client)
-        .run(
-            context ->
-                context
-                    .getBean(Cluster.class)
-                    .environment()
-                    .onClose(
-                        () -> {
-                          usable.complete(client.isRunning());
-                          return usable;
-                        }));
+        .run(context ->
+            context
+                .getBean(Cluster.class)
+                .environment()
+                .onClose(() -> {
+                  usable.complete(client.isRunning());
+                  return usable;
+                }));
 
     assertThat(usable).isCompletedWithValue(true);
   }
@@ -855,43 +798,40 @@ class QuorateAutoConfigurationTest {
     application
         .withPropertyValues(
             "quorate.bootstrap=all", "quorate.stores-on-disk=true", "quorate.removal-after=1h")
-        .run(
-            context -> {
-              prices(context).put("tea", "9.50").get(1, TimeUnit.MINUTES);
-              Raft raft = context.getBean(Raft.class);
-              ClusterOptions options =
-                  context
-                      .getBean(ClusterProperties.class)
-                      .options(raft, new TreeSet<>(List.of(raft.self())), Optional.empty());
+        .run(context -> {
+          prices(context).put("tea", "9.50").get(1, TimeUnit.MINUTES);
+          Raft raft = context.getBean(Raft.class);
+          ClusterOptions options =
+              context
+                  .getBean(ClusterProperties.class)
+                  .options(raft, new TreeSet<>(List.of(raft.self())), Optional.empty());
 
-              assertThat(options.stores().onDisk()).isTrue();
-              assertThat(options.witnesses()).isEmpty();
-              assertThat(options.removalAfter()).contains(Duration.ofHours(1));
-              assertThat(context.getBean(QuorateEndpoint.class).probe("can-stop").getStatus())
-                  .isEqualTo(503);
-            });
+          assertThat(options.stores().onDisk()).isTrue();
+          assertThat(options.witnesses()).isEmpty();
+          assertThat(options.removalAfter()).contains(Duration.ofHours(1));
+          assertThat(context.getBean(QuorateEndpoint.class).probe("can-stop").getStatus())
+              .isEqualTo(503);
+        });
   }
 
   @Test
   void a_stopped_component_breaks_the_liveness() {
-    application.run(
-        context -> {
-          CompletableFuture<Object> liveness = new CompletableFuture<>();
-          context.addApplicationListener(
-              event -> {
-                if (event instanceof AvailabilityChangeEvent<?> change
-                    && change.getState() instanceof LivenessState) {
-                  liveness.complete(change.getState());
-                }
-              });
-          Admin.of(context.getBean(Cluster.class).environment())
-              .register(
-                  "quorum",
-                  "features",
-                  () -> CompletableFuture.completedFuture(Report.of("failure", "disk")));
-          AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
+    application.run(context -> {
+      CompletableFuture<Object> liveness = new CompletableFuture<>();
+      context.addApplicationListener(event -> {
+        if (event instanceof AvailabilityChangeEvent<?> change
+            && change.getState() instanceof LivenessState) {
+          liveness.complete(change.getState());
+        }
+      });
+      Admin.of(context.getBean(Cluster.class).environment())
+          .register(
+              "quorum",
+              "features",
+              () -> CompletableFuture.completedFuture(Report.of("failure", "disk")));
+      AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
 
-          assertThat(liveness.get(1, TimeUnit.MINUTES)).isEqualTo(LivenessState.BROKEN);
-        });
+      assertThat(liveness.get(1, TimeUnit.MINUTES)).isEqualTo(LivenessState.BROKEN);
+    });
   }
 }

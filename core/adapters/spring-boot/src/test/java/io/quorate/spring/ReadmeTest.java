@@ -111,14 +111,13 @@ class ReadmeTest {
         .withPropertyValues("quorate.directory=" + directory)
         .withInitializer(context -> context.getEnvironment().getPropertySources().addLast(settings))
         .withUserConfiguration(Orders.class)
-        .run(
-            context -> {
-              TopicListenerTest.started(context);
-              context.getBean(TypedTopic.class).publish("ada", new Orders.Order("ada", 950)).join();
+        .run(context -> {
+          TopicListenerTest.started(context);
+          context.getBean(TypedTopic.class).publish("ada", new Orders.Order("ada", 950)).join();
 
-              assertThat(context.getBean(Orders.class).mails.poll(1, TimeUnit.MINUTES))
-                  .isEqualTo("Thank you, ada");
-            });
+          assertThat(context.getBean(Orders.class).mails.poll(1, TimeUnit.MINUTES))
+              .isEqualTo("Thank you, ada");
+        });
   }
 
   @Test
@@ -127,18 +126,15 @@ class ReadmeTest {
     RestClient client =
         RestClient.builder()
             .baseUrl("http://127.0.0.1")
-            .requestInterceptor(
-                (request, body, next) -> {
-                  throw notFound;
-                })
+            .requestInterceptor((request, body, next) -> {
+              throw notFound;
+            })
             .build();
     GuardedTest.application("bulkhead=1")
         .withBean(RestClient.class, () -> client)
         .withBean(StrictRanker.class)
-        .run(
-            context ->
-                assertThatThrownBy(() -> context.getBean(Ranker.class).rank("ada"))
-                    .isSameAs(notFound));
+        .run(context ->
+            assertThatThrownBy(() -> context.getBean(Ranker.class).rank("ada")).isSameAs(notFound));
   }
 
   @Test
@@ -161,15 +157,14 @@ class ReadmeTest {
           .withInitializer(
               context -> settings.forEach(context.getEnvironment().getPropertySources()::addLast))
           .withUserConfiguration(Clients.class, Ranker.class)
-          .run(
-              context -> {
-                Ranker ranker = context.getBean(Ranker.class);
-                assertThat(ranker.rank("ada")).isEqualTo("mate");
-                assertThat(ranker.rank("unknown")).isEqualTo("tea,coffee");
-                assertThat(context.getBean(QuorateGuards.class).get("ranker").stats().retries())
-                    .as("retries of status 404")
-                    .isZero();
-              });
+          .run(context -> {
+            Ranker ranker = context.getBean(Ranker.class);
+            assertThat(ranker.rank("ada")).isEqualTo("mate");
+            assertThat(ranker.rank("unknown")).isEqualTo("tea,coffee");
+            assertThat(context.getBean(QuorateGuards.class).get("ranker").stats().retries())
+                .as("retries of status 404")
+                .isZero();
+          });
     } finally {
       replica.stop(0);
     }
@@ -182,13 +177,12 @@ class ReadmeTest {
         .withBean(ApplicationAvailabilityBean.class)
         .withPropertyValues("quorate.directory=" + directory)
         .withUserConfiguration(Prices.class)
-        .run(
-            context -> {
-              ConsistentStore<?, ?> prices = context.getBean(ConsistentStore.class);
-              assertThat(prices.ready()).succeedsWithin(Duration.ofMinutes(1));
-              QuorumStore<?, ?> carts = context.getBean(QuorumStore.class);
-              assertThat(carts.ready()).succeedsWithin(Duration.ofMinutes(1));
-            });
+        .run(context -> {
+          ConsistentStore<?, ?> prices = context.getBean(ConsistentStore.class);
+          assertThat(prices.ready()).succeedsWithin(Duration.ofMinutes(1));
+          QuorumStore<?, ?> carts = context.getBean(QuorumStore.class);
+          assertThat(carts.ready()).succeedsWithin(Duration.ofMinutes(1));
+        });
   }
 
   @Test

@@ -22,13 +22,12 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 class SettingsCheckerTest {
   private static ApplicationContextRunner withVariables(Map<String, Object> variables) {
     return application()
-        .withInitializer(
-            context ->
-                context
-                    .getEnvironment()
-                    .getPropertySources()
-                    .addFirst(
-                        new SystemEnvironmentPropertySource("test-systemEnvironment", variables)));
+        .withInitializer(context ->
+            context
+                .getEnvironment()
+                .getPropertySources()
+                .addFirst(
+                    new SystemEnvironmentPropertySource("test-systemEnvironment", variables)));
   }
 
   @ParameterizedTest
@@ -74,13 +73,11 @@ class SettingsCheckerTest {
             "quorate.guards.once.breaker.slow-call=0",
             "quorate.guards.once.timeout=PT2S",
             "quorate.guards[a.b].ignored-exceptions[0]=java.io.IOException")
-        .run(
-            context -> {
-              assertThat(context.getBean(QuorateProperties.class).members())
-                  .isEqualTo(Map.of("shop-0", "127.0.0.1:2", "shop.example.org", "127.0.0.1:3"));
-              assertThat(context.getBean(QuorateBalancers.class).all())
-                  .containsOnlyKeys("fraud-check");
-            });
+        .run(context -> {
+          assertThat(context.getBean(QuorateProperties.class).members())
+              .isEqualTo(Map.of("shop-0", "127.0.0.1:2", "shop.example.org", "127.0.0.1:3"));
+          assertThat(context.getBean(QuorateBalancers.class).all()).containsOnlyKeys("fraud-check");
+        });
   }
 
   @Test
@@ -94,24 +91,22 @@ class SettingsCheckerTest {
             "quorate.guards.reads.retry.idempotent=true",
             "quorate.guards.writes.timeout=9s",
             "quorate.guards.usual=")
-        .run(
-            context -> {
-              Map<String, GuardProperties> guards = QuorateGuards.bind(context.getEnvironment());
+        .run(context -> {
+          Map<String, GuardProperties> guards = QuorateGuards.bind(context.getEnvironment());
 
-              assertThat(guards.values())
-                  .extracting(
-                      guard ->
-                          "%s %s %s %s %s %s"
-                              .formatted(
-                                  guard.timeout(),
-                                  guard.retry().attempts(),
-                                  guard.retry().idempotent(),
-                                  guard.bulkhead(),
-                                  guard.ignoredExceptions().size(),
-                                  guard.breaker()))
-                  .containsExactly(
-                      "PT2S 5 true 7 1 null", "PT2S 5 false 7 1 null", "PT9S 5 false 7 1 null");
-            });
+          assertThat(guards.values())
+              .extracting(guard ->
+                  "%s %s %s %s %s %s"
+                      .formatted(
+                          guard.timeout(),
+                          guard.retry().attempts(),
+                          guard.retry().idempotent(),
+                          guard.bulkhead(),
+                          guard.ignoredExceptions().size(),
+                          guard.breaker()))
+              .containsExactly(
+                  "PT2S 5 true 7 1 null", "PT2S 5 false 7 1 null", "PT9S 5 false 7 1 null");
+        });
   }
 
   @Test
@@ -123,14 +118,13 @@ class SettingsCheckerTest {
               "quorate.tls.certificates=" + file,
               "quorate.tls.private-key=" + file,
               "quorate.tls.authorities=" + file)
-          .run(
-              context -> {
-                if (file.isEmpty()) {
-                  assertThat(context).hasNotFailed();
-                } else {
-                  assertThat(context).getFailure().hasStackTraceContaining("would turn off");
-                }
-              });
+          .run(context -> {
+            if (file.isEmpty()) {
+              assertThat(context).hasNotFailed();
+            } else {
+              assertThat(context).getFailure().hasStackTraceContaining("would turn off");
+            }
+          });
     }
   }
 
@@ -152,12 +146,10 @@ class SettingsCheckerTest {
             "quorate.members.n1=" + host + ":" + port,
             "quorate.listen=" + (listens ? "127.0.0.1:" + port : ""),
             "quorate.directory=" + directory)
-        .run(
-            context -> {
-              assertThat(context.getBean(ClusterProperties.class).bootstrap())
-                  .isEqualTo(ClusterProperties.Bootstrap.ALL);
-              assertThat(context.getBean(Cluster.class).ready())
-                  .succeedsWithin(Duration.ofMinutes(1));
-            });
+        .run(context -> {
+          assertThat(context.getBean(ClusterProperties.class).bootstrap())
+              .isEqualTo(ClusterProperties.Bootstrap.ALL);
+          assertThat(context.getBean(Cluster.class).ready()).succeedsWithin(Duration.ofMinutes(1));
+        });
   }
 }

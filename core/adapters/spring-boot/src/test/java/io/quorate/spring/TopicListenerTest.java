@@ -146,17 +146,16 @@ class TopicListenerTest {
           .withUserConfiguration(Transactions.class)
           .withBean(DataSourceTransactionManager.class, source)
           .withBean(Books.class, source, events)
-          .run(
-              context -> {
-                TypedTopic<Order> orders = started(context).get("orders", Order.class);
-                orders.publish("a", new Order("method", 1)).join();
-                orders.publish("b", new Order("commit", 2)).join();
-                orders.publish("c", new Order("pending", 3)).join();
-                orders.publish("d", new Order("marked", 4)).join();
+          .run(context -> {
+            TypedTopic<Order> orders = started(context).get("orders", Order.class);
+            orders.publish("a", new Order("method", 1)).join();
+            orders.publish("b", new Order("commit", 2)).join();
+            orders.publish("c", new Order("pending", 3)).join();
+            orders.publish("d", new Order("marked", 4)).join();
 
-                assertThat(events.next(4))
-                    .containsExactlyInAnyOrder("method", "commit", "pending", "marked");
-              });
+            assertThat(events.next(4))
+                .containsExactlyInAnyOrder("method", "commit", "pending", "marked");
+          });
       assertThat(database.queryForList("select attempt from orders", Integer.class))
           .containsExactly(2, 2, 2, 2);
     } finally {
@@ -191,22 +190,19 @@ class TopicListenerTest {
   @Test
   void a_failed_future_or_mono_of_a_lazy_bean_gets_its_generic_value_again() {
     application()
-        .withInitializer(
-            context ->
-                context.addBeanFactoryPostProcessor(
-                    new LazyInitializationBeanFactoryPostProcessor()))
+        .withInitializer(context ->
+            context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor()))
         .withBean(Styles.class)
-        .run(
-            context -> {
-              started(context)
-                  .get("orders", new ParameterizedTypeReference<List<Order>>() {})
-                  .publish(List.of(new Order("tea", 9)))
-                  .join();
+        .run(context -> {
+          started(context)
+              .get("orders", new ParameterizedTypeReference<List<Order>>() {})
+              .publish(List.of(new Order("tea", 9)))
+              .join();
 
-              assertThat(events.next(3))
-                  .containsExactlyInAnyOrder(
-                      "future tea", "mono tea", "[{\"cents\":9,\"id\":\"tea\"}]");
-            });
+          assertThat(events.next(3))
+              .containsExactlyInAnyOrder(
+                  "future tea", "mono tea", "[{\"cents\":9,\"id\":\"tea\"}]");
+        });
   }
 
   interface Index {}
@@ -229,37 +225,33 @@ class TopicListenerTest {
   @Test
   void a_lazy_bean_behind_an_interface_gets_the_values_and_deletions_of_a_compacted_topic() {
     application("quorate.topics.orders.compacted=true")
-        .withInitializer(
-            context ->
-                context.addBeanFactoryPostProcessor(
-                    new LazyInitializationBeanFactoryPostProcessor()))
+        .withInitializer(context ->
+            context.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor()))
         .withUserConfiguration(Indexes.class)
-        .run(
-            context -> {
-              QuorateTopics topics = started(context);
-              topics.get("orders", Order.class).publish("tea", new Order("tea", 9)).join();
-              assertThat(events.next(1)).containsExactly("tea Optional[9]");
+        .run(context -> {
+          QuorateTopics topics = started(context);
+          topics.get("orders", Order.class).publish("tea", new Order("tea", 9)).join();
+          assertThat(events.next(1)).containsExactly("tea Optional[9]");
 
-              topics
-                  .get("orders", new ParameterizedTypeReference<Optional<Order>>() {})
-                  .publish("tea", Optional.empty())
-                  .join();
-              assertThat(events.next(1)).containsExactly("tea Optional.empty");
-            });
+          topics
+              .get("orders", new ParameterizedTypeReference<Optional<Order>>() {})
+              .publish("tea", Optional.empty())
+              .join();
+          assertThat(events.next(1)).containsExactly("tea Optional.empty");
+        });
   }
 
   @Test
   void an_application_whose_listener_has_lost_its_subscription_is_not_ready() {
     application("quorate.topics.orders.compacted=true")
         .withUserConfiguration(Indexes.class)
-        .run(
-            context -> {
-              started(context).bus().shutdown().join();
+        .run(context -> {
+          started(context).bus().shutdown().join();
 
-              TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
-              assertThat(lifecycle.hasFailed()).isTrue();
-              assertThat(lifecycle.objection().orElseThrow()).contains("@TopicListener");
-            });
+          TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
+          assertThat(lifecycle.hasFailed()).isTrue();
+          assertThat(lifecycle.objection().orElseThrow()).contains("@TopicListener");
+        });
   }
 
   @Configuration
@@ -303,26 +295,25 @@ class TopicListenerTest {
             "quorate.topics[prices.new].dead-letter-topic=rejects",
             "quorate.topics.rejects.partitions=3")
         .withUserConfiguration(Prices.class)
-        .run(
-            context -> {
-              TypedTopic<Long> prices = started(context).get("prices.new", Long.class);
-              MessageBus bus = context.getBean(MessageBus.class);
-              for (long cents = 1; cents <= 3; cents++) {
-                prices.publish("item" + cents, cents).join();
-              }
-              bus.publish("prices.new", Message.of("12")).join();
+        .run(context -> {
+          TypedTopic<Long> prices = started(context).get("prices.new", Long.class);
+          MessageBus bus = context.getBean(MessageBus.class);
+          for (long cents = 1; cents <= 3; cents++) {
+            prices.publish("item" + cents, cents).join();
+          }
+          bus.publish("prices.new", Message.of("12")).join();
 
-              assertThat(events.next(4))
-                  .containsExactlyInAnyOrder("price 1", "price 2", "price 3", "rejected 12");
-              assertThat(bus.topics("prices.new").join().get(0).groups()).containsKey("search");
-              TopicOptions options = bus.topics("prices.new").join().get(0).options();
-              assertThat(options.kind()).isEqualTo(TopicKind.DEDUP);
-              assertThat(options.overflow()).isEqualTo(Overflow.DROP_OLDEST);
-              assertThat(options.retention().maxAge()).isEqualTo(Duration.ofDays(2));
-              assertThat(options.retention().maxBytes()).isEqualTo(64 << 10);
-              assertThat(options.retention().maxMessages()).isEqualTo(50);
-              assertThat(options.redelivery().maxDeliveries()).isEqualTo(7);
-            });
+          assertThat(events.next(4))
+              .containsExactlyInAnyOrder("price 1", "price 2", "price 3", "rejected 12");
+          assertThat(bus.topics("prices.new").join().get(0).groups()).containsKey("search");
+          TopicOptions options = bus.topics("prices.new").join().get(0).options();
+          assertThat(options.kind()).isEqualTo(TopicKind.DEDUP);
+          assertThat(options.overflow()).isEqualTo(Overflow.DROP_OLDEST);
+          assertThat(options.retention().maxAge()).isEqualTo(Duration.ofDays(2));
+          assertThat(options.retention().maxBytes()).isEqualTo(64 << 10);
+          assertThat(options.retention().maxMessages()).isEqualTo(50);
+          assertThat(options.redelivery().maxDeliveries()).isEqualTo(7);
+        });
   }
 
   record Slow(Events events) {
@@ -370,30 +361,28 @@ class TopicListenerTest {
     application()
         .withBean(Slow.class)
         .withBean(Client.class)
-        .run(
-            context -> {
-              started(context).get("orders", String.class).publish("key", "tea").join();
-              assertThat(events.next(1)).containsExactly("began tea");
-              TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
-              Thread closing = new Thread(context::close);
-              closing.start();
-              while (lifecycle.isRunning()) {
-                Thread.sleep(10);
-              }
-              closing.join(200);
-              events.release.countDown();
-              closing.join();
+        .run(context -> {
+          started(context).get("orders", String.class).publish("key", "tea").join();
+          assertThat(events.next(1)).containsExactly("began tea");
+          TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
+          Thread closing = new Thread(context::close);
+          closing.start();
+          while (lifecycle.isRunning()) {
+            Thread.sleep(10);
+          }
+          closing.join(200);
+          events.release.countDown();
+          closing.join();
 
-              assertThat(events.next(2)).containsExactly("ended tea", "client stopped");
-            });
+          assertThat(events.next(2)).containsExactly("ended tea", "client stopped");
+        });
     application()
         .withBean(Slow.class)
-        .run(
-            context -> {
-              started(context).get("orders", String.class).publish("key", "mug").join();
+        .run(context -> {
+          started(context).get("orders", String.class).publish("key", "mug").join();
 
-              assertThat(events.next(1)).containsExactly("began mug");
-            });
+          assertThat(events.next(1)).containsExactly("began mug");
+        });
   }
 
   @Test
@@ -401,33 +390,32 @@ class TopicListenerTest {
     events.release.countDown();
     application()
         .withBean(Slow.class)
-        .run(
-            context -> {
-              TypedTopic<String> orders = started(context).get("orders", String.class);
-              TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
-              lifecycle.stop();
-              orders.publish("tea").join();
-              AtomicInteger probes = new AtomicInteger();
-              Registration loading =
-                  Admin.of(context.getBean(Environment.class))
-                      .register(
-                          "index",
-                          "search",
-                          () -> {
-                            probes.incrementAndGet();
-                            return CompletableFuture.completedFuture(Report.of("ready", false));
-                          });
-              CompletableFuture<Void> start = CompletableFuture.runAsync(lifecycle::start);
-              while (probes.get() < 4 || !lifecycle.isRunning()) {
-                Thread.sleep(10);
-              }
+        .run(context -> {
+          TypedTopic<String> orders = started(context).get("orders", String.class);
+          TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
+          lifecycle.stop();
+          orders.publish("tea").join();
+          AtomicInteger probes = new AtomicInteger();
+          Registration loading =
+              Admin.of(context.getBean(Environment.class))
+                  .register(
+                      "index",
+                      "search",
+                      () -> {
+                        probes.incrementAndGet();
+                        return CompletableFuture.completedFuture(Report.of("ready", false));
+                      });
+          CompletableFuture<Void> start = CompletableFuture.runAsync(lifecycle::start);
+          while (probes.get() < 4 || !lifecycle.isRunning()) {
+            Thread.sleep(10);
+          }
 
-              assertThat(events.seen).isEmpty();
-              assertThat(lifecycle.objection()).isPresent();
-              loading.close();
-              assertThat(events.next(1)).containsExactly("began tea");
-              start.join();
-            });
+          assertThat(events.seen).isEmpty();
+          assertThat(lifecycle.objection()).isPresent();
+          loading.close();
+          assertThat(events.next(1)).containsExactly("began tea");
+          start.join();
+        });
   }
 
   @Test
@@ -435,24 +423,23 @@ class TopicListenerTest {
     application().run(TopicListenerTest::started);
 
     application("quorate.topics.orders.partitions=8")
-        .run(
-            context -> {
-              String problem;
-              if (context.getStartupFailure() != null) {
-                problem = context.getStartupFailure().getCause().getMessage();
-              } else {
-                // The node needed longer than the start waits.
-                TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
-                while (!lifecycle.hasFailed()) {
-                  Thread.sleep(20);
-                }
-                problem = lifecycle.objection().orElseThrow();
-              }
-              assertThat(problem)
-                  .isEqualTo(
-                      "quorate.topics.orders has {kind: DURABLE, partitions: 8, compacted: false},"
-                          + " but the topic exists with {kind: DURABLE, partitions: 4, compacted:"
-                          + " false}; state those values, or use a new topic");
-            });
+        .run(context -> {
+          String problem;
+          if (context.getStartupFailure() != null) {
+            problem = context.getStartupFailure().getCause().getMessage();
+          } else {
+            // The node needed longer than the start waits.
+            TopicLifecycle lifecycle = context.getBean(TopicLifecycle.class);
+            while (!lifecycle.hasFailed()) {
+              Thread.sleep(20);
+            }
+            problem = lifecycle.objection().orElseThrow();
+          }
+          assertThat(problem)
+              .isEqualTo(
+                  "quorate.topics.orders has {kind: DURABLE, partitions: 8, compacted: false},"
+                      + " but the topic exists with {kind: DURABLE, partitions: 4, compacted:"
+                      + " false}; state those values, or use a new topic");
+        });
   }
 }

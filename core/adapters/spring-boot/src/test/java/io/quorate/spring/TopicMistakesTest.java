@@ -150,12 +150,11 @@ class TopicMistakesTest {
   void a_wrong_listener_names_its_method_and_the_remedy(Class<?> listener, String remedy) {
     application()
         .withUserConfiguration(listener)
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .hasMessageStartingWith("@TopicListener on " + listener.getName() + ".handle(")
-                    .hasMessageContaining(remedy));
+        .run(context ->
+            assertThat(context)
+                .getFailure()
+                .hasMessageStartingWith("@TopicListener on " + listener.getName() + ".handle(")
+                .hasMessageContaining(remedy));
   }
 
   @ParameterizedTest
@@ -188,16 +187,14 @@ class TopicMistakesTest {
             "QUORATE_TOPICS_PREFIX", "",
             "QUORATE_TOPICS_SERVICE_HOST", "10.0.0.7");
     GuardedTest.application()
-        .withInitializer(
-            context ->
-                context
-                    .getEnvironment()
-                    .getPropertySources()
-                    .addFirst(new SystemEnvironmentPropertySource("systemEnvironment", variables)))
-        .run(
-            context -> {
-              assertThat(context.getBean(QuorateTopics.class).all()).isEmpty();
-              assertThat(context.getBean(NodeAdminHolder.class).get()).isEmpty();
-            });
+        .withInitializer(context ->
+            context
+                .getEnvironment()
+                .getPropertySources()
+                .addFirst(new SystemEnvironmentPropertySource("systemEnvironment", variables)))
+        .run(context -> {
+          assertThat(context.getBean(QuorateTopics.class).all()).isEmpty();
+          assertThat(context.getBean(NodeAdminHolder.class).get()).isEmpty();
+        });
   }
 }

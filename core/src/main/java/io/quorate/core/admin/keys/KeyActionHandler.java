@@ -133,13 +133,12 @@ public abstract class KeyActionHandler<K, V> implements Operable {
 
     CompletableFuture<Report> read() {
       return visit(isNumber(keys) ? new byte[0] : prefix, this)
-          .handle(
-              (done, failure) -> {
-                if (failure != null && !full) {
-                  throw new CompletionException(FailureInspector.cause(failure));
-                }
-                return Report.of("items", items).with("more", full);
-              });
+          .handle((done, failure) -> {
+            if (failure != null && !full) {
+              throw new CompletionException(FailureInspector.cause(failure));
+            }
+            return Report.of("items", items).with("more", full);
+          });
     }
 
     @Override

@@ -196,16 +196,15 @@ final class SocketConnector implements ChannelConnector {
                   }
                 })
             .connect(to);
-    connected.addListener(
-        done -> {
-          if (!done.isSuccess()) {
-            Throwable cause = done.cause();
-            boolean refused =
-                cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException);
-            // Without a channel, as when descriptors run out, another thread reports the failure.
-            onLoop(loop, () -> failed.failed(String.valueOf(cause.getMessage()), refused));
-          }
-        });
+    connected.addListener(done -> {
+      if (!done.isSuccess()) {
+        Throwable cause = done.cause();
+        boolean refused =
+            cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException);
+        // Without a channel, as when descriptors run out, another thread reports the failure.
+        onLoop(loop, () -> failed.failed(String.valueOf(cause.getMessage()), refused));
+      }
+    });
   }
 
   private static void onLoop(NettyLoop loop, Runnable task) {

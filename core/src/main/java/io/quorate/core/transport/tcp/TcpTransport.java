@@ -264,12 +264,11 @@ public final class TcpTransport
   public void forgetPeer(NodeId peer) {
     Link link = links.get(peer);
     if (link != null) {
-      link.forget(
-          () -> {
-            if (links.remove(peer, link)) {
-              link.close("peer " + peer + " has left", () -> {});
-            }
-          });
+      link.forget(() -> {
+        if (links.remove(peer, link)) {
+          link.close("peer " + peer + " has left", () -> {});
+        }
+      });
     }
   }
 

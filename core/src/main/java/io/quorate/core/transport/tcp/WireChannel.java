@@ -103,15 +103,14 @@ final class WireChannel extends AbstractChannel {
 
   /** Runs {@code work} on another thread, then {@code next} on the loop. A failure closes. */
   private void call(Callable<Integer> work, IntConsumer next) {
-    threads.execute(
-        () -> {
-          try {
-            int bytes = work.call();
-            onLoop(() -> next.accept(bytes));
-          } catch (Exception | Error e) {
-            onLoop(() -> fail(e));
-          }
-        });
+    threads.execute(() -> {
+      try {
+        int bytes = work.call();
+        onLoop(() -> next.accept(bytes));
+      } catch (Exception | Error e) {
+        onLoop(() -> fail(e));
+      }
+    });
   }
 
   private void onLoop(Runnable task) {

@@ -77,17 +77,14 @@ class NettyLoopTest {
         IntStream.range(0, threads).<List<Integer>>mapToObj(t -> new ArrayList<>()).toList();
     CountDownLatch left = new CountDownLatch(threads * each);
     for (List<Integer> mine : seen) {
-      new Thread(
-              () ->
-                  IntStream.range(0, each)
-                      .forEach(
-                          i ->
-                              loop.execute(
-                                  () -> {
-                                    nanos.addAndGet(NettyLoop.TURN_NANOS / 3);
-                                    mine.add(i);
-                                    left.countDown();
-                                  })))
+      new Thread(() ->
+          IntStream.range(0, each)
+              .forEach(i ->
+                  loop.execute(() -> {
+                    nanos.addAndGet(NettyLoop.TURN_NANOS / 3);
+                    mine.add(i);
+                    left.countDown();
+                  })))
           .start();
     }
 
@@ -100,10 +97,9 @@ class NettyLoopTest {
   void a_task_that_throws_an_error_does_not_stop_those_behind_it() throws Exception {
     CompletableFuture<String> next = new CompletableFuture<>();
 
-    loop.execute(
-        () -> {
-          throw new AssertionError("expected");
-        });
+    loop.execute(() -> {
+      throw new AssertionError("expected");
+    });
     loop.execute(() -> next.complete("ran"));
 
     assertThat(next.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo("ran");

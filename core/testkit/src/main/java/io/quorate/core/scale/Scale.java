@@ -142,12 +142,11 @@ public final class Scale {
   private static String commandFor(long seed) {
     String test =
         StackWalker.getInstance()
-            .walk(
-                frames ->
-                    frames
-                        .map(frame -> frame.getClassName().replaceAll(".*\\.|\\$.*", ""))
-                        .filter(name -> name.endsWith("Test"))
-                        .findFirst())
+            .walk(frames ->
+                frames
+                    .map(frame -> frame.getClassName().replaceAll(".*\\.|\\$.*", ""))
+                    .filter(name -> name.endsWith("Test"))
+                    .findFirst())
             .orElse("CLASS");
     return "mvn -Padapters -pl %s -am -Dtest=%s -Dsurefire.failIfNoSpecifiedTests=false"
             .formatted(module(), test)

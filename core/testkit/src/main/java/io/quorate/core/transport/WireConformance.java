@@ -91,13 +91,12 @@ public abstract class WireConformance {
     Ends ends = connected();
     Future<?> reading = threads.submit(() -> read(ends.dialled, 1));
     Future<?> writing =
-        threads.submit(
-            () -> {
-              for (int sent = 0; sent < MAX_BUFFERED_BYTES; sent += LARGE_BYTES) {
-                write(ends.dialled, new byte[LARGE_BYTES]);
-              }
-              return null;
-            });
+        threads.submit(() -> {
+          for (int sent = 0; sent < MAX_BUFFERED_BYTES; sent += LARGE_BYTES) {
+            write(ends.dialled, new byte[LARGE_BYTES]);
+          }
+          return null;
+        });
     assertThatThrownBy(
             () -> writing.get(500, TimeUnit.MILLISECONDS), "a write to a peer that does not read")
         .isInstanceOf(TimeoutException.class);

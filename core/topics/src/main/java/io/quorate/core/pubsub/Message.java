@@ -86,9 +86,8 @@ public final class Message {
   public static Message received(String key, Map<String, String> headers, byte[] payload) {
     Objects.requireNonNull(payload, "payload");
     SortedMap<String, String> sorted = new TreeMap<>();
-    headers.forEach(
-        (name, value) ->
-            sorted.put(Text.excerpt(name, name.length()), Text.excerpt(value, value.length())));
+    headers.forEach((name, value) ->
+        sorted.put(Text.excerpt(name, name.length()), Text.excerpt(value, value.length())));
     return new Message(
         Text.excerpt(key, key.length()), Collections.unmodifiableSortedMap(sorted), payload, null);
   }

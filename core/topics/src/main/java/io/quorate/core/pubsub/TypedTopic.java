@@ -101,13 +101,11 @@ public final class TypedTopic<T> {
     } catch (RuntimeException e) {
       delivery
           .reject("cannot be decoded: " + FailureInspector.text(e))
-          .whenComplete(
-              (done, failure) -> {
-                if (failure != null) {
-                  log.debug(
-                      "rejection lost, the message comes again delivery={}", delivery, failure);
-                }
-              });
+          .whenComplete((done, failure) -> {
+            if (failure != null) {
+              log.debug("rejection lost, the message comes again delivery={}", delivery, failure);
+            }
+          });
       return Optional.empty();
     }
   }

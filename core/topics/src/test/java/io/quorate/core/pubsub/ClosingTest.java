@@ -94,11 +94,10 @@ class ClosingTest {
           after.put("unsubscribe", subscription.unsubscribe());
 
           for (Map<String, CompletableFuture<?>> asked : List.of(before, after)) {
-            asked.forEach(
-                (what, future) ->
-                    assertThat(future.handle((value, failure) -> what))
-                        .as("%s, %s, closed in order %s", what, remote ? "remote" : "local", order)
-                        .succeedsWithin(Duration.ofSeconds(60)));
+            asked.forEach((what, future) ->
+                assertThat(future.handle((value, failure) -> what))
+                    .as("%s, %s, closed in order %s", what, remote ? "remote" : "local", order)
+                    .succeedsWithin(Duration.ofSeconds(60)));
           }
         }
       }

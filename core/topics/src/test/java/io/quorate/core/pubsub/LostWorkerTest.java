@@ -171,13 +171,12 @@ class LostWorkerTest {
     sim.runUntil(() -> stuck.deliveries.size() == 2, LIMIT);
 
     Inbox quick =
-        new Inbox(
-            delivery -> {
-              if (!refuse(delivery, 1)) {
-                delivery.ack();
-                done.add(delivery.message().text());
-              }
-            });
+        new Inbox(delivery -> {
+          if (!refuse(delivery, 1)) {
+            delivery.ack();
+            done.add(delivery.message().text());
+          }
+        });
     sim.await(bus.subscribe("jobs", byHand, quick), LIMIT);
     for (int i = 1; i <= 20; i++) {
       sim.await(bus.publish("jobs", Message.of("" + i)), LIMIT);

@@ -21,14 +21,13 @@ record TableFileRows(Environment environment, PythonTables python, Turns turns) 
   List<FeatureFigure> csv() throws Exception {
     Path folder = python.write("csv");
     ExampleFormat<float[]> format =
-        ExampleFormat.csvByName(
-            row -> {
-              float[] numbers = new float[COLUMNS.size()];
-              for (int i = 0; i < numbers.length; i++) {
-                numbers[i] = (float) row.number(COLUMNS.get(i));
-              }
-              return numbers;
-            });
+        ExampleFormat.csvByName(row -> {
+          float[] numbers = new float[COLUMNS.size()];
+          for (int i = 0; i < numbers.length; i++) {
+            numbers[i] = (float) row.number(COLUMNS.get(i));
+          }
+          return numbers;
+        });
     try (FileBatches<float[]> table = open(folder, format)) {
       Turns.Contender epoch = epoch(table);
       Turns.Rounds epochs = turns.compare(epoch, () -> python.read("csv"));
@@ -65,14 +64,13 @@ record TableFileRows(Environment environment, PythonTables python, Turns turns) 
 
   private static Turns.Contender epoch(FileBatches<float[]> table) {
     AtomicInteger epochs = new AtomicInteger();
-    return Turns.once(
-        () -> {
-          int epoch = epochs.getAndIncrement();
-          for (long step = 0; step < table.stepsPerEpoch(); step++) {
-            for (int shard = 0; shard < SHARDS; shard++) {
-              table.batch(epoch, step, shard, SHARDS);
-            }
-          }
-        });
+    return Turns.once(() -> {
+      int epoch = epochs.getAndIncrement();
+      for (long step = 0; step < table.stepsPerEpoch(); step++) {
+        for (int shard = 0; shard < SHARDS; shard++) {
+          table.batch(epoch, step, shard, SHARDS);
+        }
+      }
+    });
   }
 }

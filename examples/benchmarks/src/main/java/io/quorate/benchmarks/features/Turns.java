@@ -113,13 +113,12 @@ record Turns(double seconds) {
     for (long endNanos = endNanos(); System.nanoTime() - endNanos < 0; count++) {
       Integer caller = free.take();
       call.apply(caller)
-          .whenComplete(
-              (result, failure) -> {
-                if (failure != null) {
-                  failed.completeExceptionally(failure);
-                }
-                free.add(caller);
-              });
+          .whenComplete((result, failure) -> {
+            if (failure != null) {
+              failed.completeExceptionally(failure);
+            }
+            free.add(caller);
+          });
     }
     for (int caller = 0; caller < callers; caller++) {
       free.take();

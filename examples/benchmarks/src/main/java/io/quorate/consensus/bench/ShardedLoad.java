@@ -87,14 +87,13 @@ final class ShardedLoad implements AutoCloseable {
 
   private long busiestNanos(Map<Thread, Long> spent) {
     long[] nanos = new long[nodes];
-    spent.forEach(
-        (thread, itsNanos) -> {
-          for (int node = 0; node < nodes; node++) {
-            if (thread.getName().contains(TlsCluster.name(node))) {
-              nanos[node] += itsNanos;
-            }
-          }
-        });
+    spent.forEach((thread, itsNanos) -> {
+      for (int node = 0; node < nodes; node++) {
+        if (thread.getName().contains(TlsCluster.name(node))) {
+          nanos[node] += itsNanos;
+        }
+      }
+    });
     return Arrays.stream(nanos).max().orElseThrow();
   }
 

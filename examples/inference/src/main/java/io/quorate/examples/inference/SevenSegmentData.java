@@ -42,12 +42,11 @@ final class SevenSegmentData {
       x[INPUTS] = 1;
       double[] odds =
           IntStream.range(0, DIGITS)
-              .mapToDouble(
-                  d ->
-                      Math.exp(
-                          IntStream.rangeClosed(0, INPUTS)
-                              .mapToDouble(i -> x[i] * parameters[i * DIGITS + d])
-                              .sum()))
+              .mapToDouble(d ->
+                  Math.exp(
+                      IntStream.rangeClosed(0, INPUTS)
+                          .mapToDouble(i -> x[i] * parameters[i * DIGITS + d])
+                          .sum()))
               .toArray();
       double sum = Arrays.stream(odds).sum();
       for (int at = 0; at < parameters.length; at++) {

@@ -113,14 +113,13 @@ public final class CoresBenchmark {
     List<Future<Integer>> counts = new ArrayList<>();
     for (Callable<Integer> loop : contender.loops()) {
       counts.add(
-          threads.submit(
-              () -> {
-                int images = 0;
-                while (System.nanoTime() - beganNanos < TURN_NANOS) {
-                  images += loop.call();
-                }
-                return images;
-              }));
+          threads.submit(() -> {
+            int images = 0;
+            while (System.nanoTime() - beganNanos < TURN_NANOS) {
+              images += loop.call();
+            }
+            return images;
+          }));
     }
     int images = 0;
     for (Future<Integer> count : counts) {
@@ -149,11 +148,10 @@ public final class CoresBenchmark {
       OnnxTensor input =
           OnnxTensor.createTensor(
               RUNTIME, images(batch, i).asFloatBuffer(), new long[] {batch, 3, SIDE, SIDE});
-      loops.add(
-          () -> {
-            session.run(Map.of("x", input)).close();
-            return batch;
-          });
+      loops.add(() -> {
+        session.run(Map.of("x", input)).close();
+        return batch;
+      });
     }
     return new Contender(
         "runtime, " + callers + " x " + CORES / callers + " threads, batches of " + batch, loops);
@@ -175,12 +173,11 @@ public final class CoresBenchmark {
       Socket socket = new Socket(InetAddress.getLoopbackAddress(), server.port());
       socket.setTcpNoDelay(true);
       InputStream in = new BufferedInputStream(socket.getInputStream());
-      loops.add(
-          () -> {
-            socket.getOutputStream().write(request);
-            readResponse(in);
-            return 1;
-          });
+      loops.add(() -> {
+        socket.getOutputStream().write(request);
+        readResponse(in);
+        return 1;
+      });
     }
     return new Contender("HTTP, " + CLIENTS + " clients", loops);
   }
@@ -195,11 +192,10 @@ public final class CoresBenchmark {
       byte[] request =
           message.addRawInputContents(ByteString.copyFrom(images(1, i))).build().toByteArray();
       GrpcClient client = new GrpcClient(server);
-      loops.add(
-          () -> {
-            client.infer(request);
-            return 1;
-          });
+      loops.add(() -> {
+        client.infer(request);
+        return 1;
+      });
     }
     return new Contender("gRPC, " + CLIENTS + " clients", loops);
   }

@@ -192,12 +192,11 @@ public final class OverloadBenchmark {
               .build();
       return client
           .sendAsync(request, HttpResponse.BodyHandlers.discarding())
-          .thenAccept(
-              response -> {
-                if (response.statusCode() != 200) {
-                  throw new IllegalStateException("the status must be 200, was " + response);
-                }
-              });
+          .thenAccept(response -> {
+            if (response.statusCode() != 200) {
+              throw new IllegalStateException("the status must be 200, was " + response);
+            }
+          });
     };
   }
 

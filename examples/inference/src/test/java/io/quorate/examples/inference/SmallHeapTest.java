@@ -77,11 +77,10 @@ class SmallHeapTest {
                   .build();
           List<CompletableFuture<HttpResponse<String>>> calls =
               IntStream.range(0, 8)
-                  .mapToObj(
-                      i ->
-                          RemoteModel.Options.defaults()
-                              .client()
-                              .sendAsync(request, HttpResponse.BodyHandlers.ofString()))
+                  .mapToObj(i ->
+                      RemoteModel.Options.defaults()
+                          .client()
+                          .sendAsync(request, HttpResponse.BodyHandlers.ofString()))
                   .toList();
           assertThat(calls)
               .allSatisfy(call -> assertThat(call.join().statusCode()).isIn(400, 413, 503));

@@ -46,13 +46,12 @@ final class DigitsDeployment implements AutoCloseable {
   DigitsDeployment(TorchModel<DigitImages> model, Path versions, String first) {
     replicas =
         IntStream.rangeClosed(1, REPLICAS)
-            .mapToObj(
-                i ->
-                    new Replica(
-                        "replica-" + i,
-                        ModelServer.open(
-                            (name, version) -> model.open(versions.resolve(version)),
-                            ServingOptions.memory(100_000_000))))
+            .mapToObj(i ->
+                new Replica(
+                    "replica-" + i,
+                    ModelServer.open(
+                        (name, version) -> model.open(versions.resolve(version)),
+                        ServingOptions.memory(100_000_000))))
             .toList();
     balancer = LoadBalancer.of(replicas);
     router = SplitRouter.of(Split.all(first));

@@ -110,11 +110,10 @@ public final class DigitsProgram implements Callable<Integer> {
       model.weights(parameters, calibration).write(file);
       long right =
           IntStream.range(0, unseen.size())
-              .filter(
-                  i ->
-                      ContestantMeasurements.best(
-                              network.predict(List.of(unseen.image(i))).get(0).floats(), 0)
-                          == unseen.labels().get(i))
+              .filter(i ->
+                  ContestantMeasurements.best(
+                          network.predict(List.of(unseen.image(i))).get(0).floats(), 0)
+                      == unseen.labels().get(i))
               .count();
       out.printf("%s recognises %d of %d unseen digits%n", weights, right, unseen.size());
     }
@@ -245,14 +244,13 @@ public final class DigitsProgram implements Callable<Integer> {
 
   private TreeMap<String, DigitsDeployment.Tally> report(
       TreeMap<String, DigitsDeployment.Tally> tallies) {
-    tallies.forEach(
-        (version, tally) ->
-            out.printf(
-                Locale.ROOT,
-                "  %s: %.1f %% of %d digits recognised%n",
-                version,
-                100 * accuracy(tally),
-                tally.calls()));
+    tallies.forEach((version, tally) ->
+        out.printf(
+            Locale.ROOT,
+            "  %s: %.1f %% of %d digits recognised%n",
+            version,
+            100 * accuracy(tally),
+            tally.calls()));
     return tallies;
   }
 

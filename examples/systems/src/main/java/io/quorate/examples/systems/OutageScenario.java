@@ -56,15 +56,14 @@ final class OutageScenario {
     this.pages = visits.items();
     visits
         .byUser()
-        .forEach(
-            (user, history) -> {
-              int[] known = Arrays.copyOf(history, history.length - 1);
-              histories.add(known);
-              if (known.length > 0) {
-                List<Integer> visited = Arrays.stream(known).boxed().toList();
-                visitors.add(new Visitor(user, visited, history[history.length - 1]));
-              }
-            });
+        .forEach((user, history) -> {
+          int[] known = Arrays.copyOf(history, history.length - 1);
+          histories.add(known);
+          if (known.length > 0) {
+            List<Integer> visited = Arrays.stream(known).boxed().toList();
+            visitors.add(new Visitor(user, visited, history[history.length - 1]));
+          }
+        });
   }
 
   /** Returns true if every request was answered and no acknowledged visit was lost. */

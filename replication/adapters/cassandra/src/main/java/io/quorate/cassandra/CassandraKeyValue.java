@@ -190,11 +190,10 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
   private CompletableFuture<Versioned<V>> get(K key, ConsistencyLevel level, Duration timeout) {
     return typed(
         execute(select.boundStatementBuilder(columnOf(key)), level, timeout)
-            .thenApply(
-                rows -> {
-                  Row row = rows.one();
-                  return row == null ? Versioned.absent() : versioned(key, row);
-                }),
+            .thenApply(rows -> {
+              Row row = rows.one();
+              return row == null ? Versioned.absent() : versioned(key, row);
+            }),
         false);
   }
 
@@ -366,14 +365,13 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
 
   private <T> CompletableFuture<T> typed(CompletionStage<T> outcome, boolean isWrite) {
     CompletableFuture<T> result = new DriverThreadFuture<>(session.getName());
-    outcome.whenComplete(
-        (value, failure) -> {
-          if (failure == null) {
-            result.complete(value);
-          } else {
-            result.completeExceptionally(DriverFailureTranslator.of(failure, isWrite));
-          }
-        });
+    outcome.whenComplete((value, failure) -> {
+      if (failure == null) {
+        result.complete(value);
+      } else {
+        result.completeExceptionally(DriverFailureTranslator.of(failure, isWrite));
+      }
+    });
     return result;
   }
 

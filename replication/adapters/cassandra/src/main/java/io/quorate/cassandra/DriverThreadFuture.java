@@ -21,14 +21,13 @@ final class DriverThreadFuture<T> extends CompletableFuture<T> {
   /** Returns a future with the result of {@code inner}. */
   static <T> DriverThreadFuture<T> of(String session, CompletableFuture<T> inner) {
     DriverThreadFuture<T> answer = new DriverThreadFuture<>(session);
-    inner.whenComplete(
-        (value, failure) -> {
-          if (failure == null) {
-            answer.complete(value);
-          } else {
-            answer.completeExceptionally(failure);
-          }
-        });
+    inner.whenComplete((value, failure) -> {
+      if (failure == null) {
+        answer.complete(value);
+      } else {
+        answer.completeExceptionally(failure);
+      }
+    });
     return answer;
   }
 

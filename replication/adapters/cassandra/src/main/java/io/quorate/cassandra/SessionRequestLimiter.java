@@ -96,12 +96,11 @@ final class SessionRequestLimiter {
     } catch (RuntimeException e) {
       return CompletableFuture.failedFuture(e);
     }
-    return answer.exceptionallyCompose(
-        failure ->
-            isBusy(failure) && System.nanoTime() - endNanos < 0
-                ? CompletableFuture.supplyAsync(() -> begin(request, endNanos), IN_A_MOMENT)
-                    .thenCompose(later -> later)
-                : CompletableFuture.failedFuture(failure));
+    return answer.exceptionallyCompose(failure ->
+        isBusy(failure) && System.nanoTime() - endNanos < 0
+            ? CompletableFuture.supplyAsync(() -> begin(request, endNanos), IN_A_MOMENT)
+                .thenCompose(later -> later)
+            : CompletableFuture.failedFuture(failure));
   }
 
   /** Returns whether the driver sent no request, because its connections or queues were full. */

@@ -101,10 +101,9 @@ final class TableScan {
         session
             .getMetadata()
             .getTokenMap()
-            .orElseThrow(
-                () ->
-                    new IllegalStateException(
-                        "scans need the driver's token map: advanced.metadata.token-map.enabled"));
+            .orElseThrow(() ->
+                new IllegalStateException(
+                    "scans need the driver's token map: advanced.metadata.token-map.enabled"));
     answeredNanos = System.nanoTime();
     tokens
         .getTokenRanges()
@@ -125,13 +124,12 @@ final class TableScan {
       samples
           .get()
           .page(part.range().getStart(), part.range().getEnd(), FIRST_ROWS, null)
-          .whenCompleteAsync(
-              (page, failure) -> {
-                if (failure == null) {
-                  fit(page.currentPage());
-                }
-                nextPage(part, null, result); // the next read repeats the failure and handles it
-              });
+          .whenCompleteAsync((page, failure) -> {
+            if (failure == null) {
+              fit(page.currentPage());
+            }
+            nextPage(part, null, result); // the next read repeats the failure and handles it
+          });
     }
   }
 
@@ -156,31 +154,29 @@ final class TableScan {
     }
     pages
         .page(part.range().getStart(), part.range().getEnd(), rows, state)
-        .whenCompleteAsync(
-            (page, failure) -> {
-              Throwable cause =
-                  failure instanceof CompletionException ? failure.getCause() : failure;
-              if (cause == null) {
-                answeredNanos = System.nanoTime();
-                isWaiting = false;
-                take(part, page, result);
-              } else if (cause instanceof ReadFailureException && part.cuts() < MOST_CUTS) {
-                divideRest(part);
-                nextPart(result);
-              } else if (cause instanceof FrameTooLongException && rows > 1) {
-                // These rows are larger than the previous ones.
-                rows = Math.max(1, rows / PIECES);
-                nextPage(part, state, result);
-              } else if (isPassing(cause) && System.nanoTime() - answeredNanos < TIMEOUT_NANOS) {
-                if (!isWaiting) {
-                  log.warn("scan of a table waits for the server", cause);
-                }
-                isWaiting = true;
-                IN_A_SECOND.execute(() -> nextPage(part, state, result));
-              } else {
-                result.completeExceptionally(DriverFailureTranslator.of(cause, false));
-              }
-            });
+        .whenCompleteAsync((page, failure) -> {
+          Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+          if (cause == null) {
+            answeredNanos = System.nanoTime();
+            isWaiting = false;
+            take(part, page, result);
+          } else if (cause instanceof ReadFailureException && part.cuts() < MOST_CUTS) {
+            divideRest(part);
+            nextPart(result);
+          } else if (cause instanceof FrameTooLongException && rows > 1) {
+            // These rows are larger than the previous ones.
+            rows = Math.max(1, rows / PIECES);
+            nextPage(part, state, result);
+          } else if (isPassing(cause) && System.nanoTime() - answeredNanos < TIMEOUT_NANOS) {
+            if (!isWaiting) {
+              log.warn("scan of a table waits for the server", cause);
+            }
+            isWaiting = true;
+            IN_A_SECOND.execute(() -> nextPage(part, state, result));
+          } else {
+            result.completeExceptionally(DriverFailureTranslator.of(cause, false));
+          }
+        });
   }
 
   private void divideRest(Part part) {

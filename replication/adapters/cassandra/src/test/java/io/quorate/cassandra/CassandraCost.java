@@ -42,11 +42,8 @@ class CassandraCost {
       Comparison comparison = new Comparison(server.process(), OPERATIONS);
       comparison.print(
           "puts",
-          turn(
-              i ->
-                  server
-                      .session()
-                      .executeAsync(insert.bind(key("bare", i), ByteBuffer.wrap(value)))),
+          turn(i ->
+              server.session().executeAsync(insert.bind(key("bare", i), ByteBuffer.wrap(value)))),
           turn(i -> store.put("adapter-" + i, value)));
       // A read reports the time to live, and needs the timestamp to order the next write.
       for (String columns : List.of("cell, TTL(cell), WRITETIME(cell)", "cell")) {
@@ -56,12 +53,11 @@ class CassandraCost {
         // Both sides read the same rows.
         comparison.print(
             "gets, bare selects " + columns,
-            turn(
-                i ->
-                    server
-                        .session()
-                        .executeAsync(select.bind(key("adapter", i)))
-                        .thenApply(rows -> rows.one().getByteBuffer(0))),
+            turn(i ->
+                server
+                    .session()
+                    .executeAsync(select.bind(key("adapter", i)))
+                    .thenApply(rows -> rows.one().getByteBuffer(0))),
             turn(i -> store.get("adapter-" + i)));
       }
     }

@@ -186,12 +186,11 @@ class CassandraKeyValueTest {
           .join();
 
       embedded
-          .forEach(
-              (user, found) -> {
-                var sameExpiry =
-                    new WriteOptions(Consistency.QUORUM, Duration.ofSeconds(2), found.timeToLive());
-                profiles.put(user, found.value().orElseThrow(), sameExpiry).join();
-              })
+          .forEach((user, found) -> {
+            var sameExpiry =
+                new WriteOptions(Consistency.QUORUM, Duration.ofSeconds(2), found.timeToLive());
+            profiles.put(user, found.value().orElseThrow(), sameExpiry).join();
+          })
           .join();
     }
 
@@ -208,11 +207,10 @@ class CassandraKeyValueTest {
     session.execute("INSERT INTO shop.odd (key, cell) VALUES (textAsBlob('odd'), 0x01)");
     Map<String, String> found = new ConcurrentHashMap<>();
 
-    assertThatThrownBy(
-            () ->
-                store("shop.odd")
-                    .forEach((key, its) -> found.put(key, its.value().orElseThrow()))
-                    .get(60, TimeUnit.SECONDS))
+    assertThatThrownBy(() ->
+            store("shop.odd")
+                .forEach((key, its) -> found.put(key, its.value().orElseThrow()))
+                .get(60, TimeUnit.SECONDS))
         .hasCauseInstanceOf(RefusedException.class)
         .hasMessageContaining("1 could not be read")
         .hasMessageContaining("odd");
@@ -223,14 +221,12 @@ class CassandraKeyValueTest {
   void what_a_visitor_throws_ends_the_visit() throws Exception {
     store().put("visited", "v").get(60, TimeUnit.SECONDS);
 
-    assertThatThrownBy(
-            () ->
-                store()
-                    .forEach(
-                        (key, its) -> {
-                          throw new IllegalStateException("enough");
-                        })
-                    .get(60, TimeUnit.SECONDS))
+    assertThatThrownBy(() ->
+            store()
+                .forEach((key, its) -> {
+                  throw new IllegalStateException("enough");
+                })
+                .get(60, TimeUnit.SECONDS))
         .hasRootCauseMessage("enough");
   }
 
@@ -495,11 +491,10 @@ class CassandraKeyValueTest {
     AtomicLong visits = new AtomicLong();
 
     scan.complete(
-        store.forEach(
-            (key, found) -> {
-              visits.incrementAndGet();
-              scan.join().cancel(false);
-            }));
+        store.forEach((key, found) -> {
+          visits.incrementAndGet();
+          scan.join().cancel(false);
+        }));
 
     assertThatThrownBy(() -> scan.join().join()).isInstanceOf(CancellationException.class);
     store.count().join();

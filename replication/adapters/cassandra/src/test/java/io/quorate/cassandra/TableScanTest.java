@@ -68,13 +68,12 @@ class TableScanTest {
 
     long count =
         store
-            .forEach(
-                (key, value) -> {
-                  if (found.isEmpty()) {
-                    restart();
-                  }
-                  assertThat(found.add(key)).isTrue();
-                })
+            .forEach((key, value) -> {
+              if (found.isEmpty()) {
+                restart();
+              }
+              assertThat(found.add(key)).isTrue();
+            })
             .get(5, TimeUnit.MINUTES);
 
     assertThat(count).isEqualTo(KEYS);

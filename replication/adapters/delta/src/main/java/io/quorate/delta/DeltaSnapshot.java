@@ -125,21 +125,19 @@ final class DeltaSnapshot {
     }
     return type instanceof StructType struct
         && struct.fields().stream()
-            .anyMatch(
-                field ->
-                    !physicalName(field).equals(field.getName())
-                        || hasMappedFields(field.getDataType()));
+            .anyMatch(field ->
+                !physicalName(field).equals(field.getName())
+                    || hasMappedFields(field.getDataType()));
   }
 
   private void add(Row file) throws IOException {
     Map<String, Optional<String>> values = new TreeMap<>();
     // In the protocol, an empty partition value is null.
     InternalScanFileUtils.getPartitionValues(file)
-        .forEach(
-            (column, value) ->
-                values.put(
-                    columnNames.getOrDefault(column, column),
-                    Optional.ofNullable(value).filter(text -> !text.isEmpty())));
+        .forEach((column, value) ->
+            values.put(
+                columnNames.getOrDefault(column, column),
+                Optional.ofNullable(value).filter(text -> !text.isEmpty())));
     files.put(
         DataFolderFileSystem.nameOf(InternalScanFileUtils.getAddFileStatus(file).getPath()),
         new DataFile(

@@ -216,15 +216,14 @@ final class ColumnProjection {
   /** The kind of each field, for a comparison of files. A field of nulls matches every kind. */
   Map<String, String> kinds(Predicate<LeafColumn> isAllNull) {
     Map<String, String> kinds = new TreeMap<>();
-    fields.forEach(
-        (name, field) -> {
-          LeafColumn leaf = field.leaves.get(field.leaves.size() - 1);
-          if (field.leaves.size() > 1 && !field.vector) {
-            kinds.put(name, "structs");
-          } else if (leaf.kind() != LeafColumn.Kind.NULL && !isAllNull.test(leaf)) {
-            kinds.put(name, (leaf.isList() ? "lists of " : "") + leaf.kind().family);
-          }
-        });
+    fields.forEach((name, field) -> {
+      LeafColumn leaf = field.leaves.get(field.leaves.size() - 1);
+      if (field.leaves.size() > 1 && !field.vector) {
+        kinds.put(name, "structs");
+      } else if (leaf.kind() != LeafColumn.Kind.NULL && !isAllNull.test(leaf)) {
+        kinds.put(name, (leaf.isList() ? "lists of " : "") + leaf.kind().family);
+      }
+    });
     return kinds;
   }
 

@@ -361,10 +361,8 @@ public final class ParquetRow {
   private ColumnProjection.Field field(String column) {
     return columns
         .find(column)
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "column " + column + " is not among those of the format"));
+        .orElseThrow(() ->
+            new IllegalArgumentException("column " + column + " is not among those of the format"));
   }
 
   private LeafColumn single(String column, Wanted wanted) {

@@ -131,10 +131,9 @@ record ProjectedFooter(
     return !leaf.isList()
         && groups.stream()
             .map(group -> group.chunks().get(leaf.index()))
-            .allMatch(
-                chunk ->
-                    chunk.getStatistics() != null
-                        && chunk.getStatistics().getNumNulls() == chunk.getValueCount());
+            .allMatch(chunk ->
+                chunk.getStatistics() != null
+                    && chunk.getStatistics().getNumNulls() == chunk.getValueCount());
   }
 
   private static boolean isPointer(FolderFile file) throws IOException {

@@ -84,13 +84,12 @@ record ShuffledTableDetector(DataFolder folder, List<String> files) {
     ProjectedFooter footer = ProjectedFooter.read(new FolderFile(folder, files.get(0)), columns);
     ProjectedFooter.RowGroup group = footer.groups().get(0);
     return columns.stream()
-        .filter(
-            column ->
-                footer.columns().leavesOf(List.of(column)).stream()
-                        .map(leaf -> group.chunks().get(leaf.index()))
-                        .mapToLong(ColumnChunkMetaData::getTotalUncompressedSize)
-                        .sum()
-                    <= MAX_FEATURE_BYTES * Math.max(1, group.count()))
+        .filter(column ->
+            footer.columns().leavesOf(List.of(column)).stream()
+                    .map(leaf -> group.chunks().get(leaf.index()))
+                    .mapToLong(ColumnChunkMetaData::getTotalUncompressedSize)
+                    .sum()
+                <= MAX_FEATURE_BYTES * Math.max(1, group.count()))
         .toList();
   }
 }

@@ -171,11 +171,10 @@ class PandasTest {
   @ValueSource(strings = {"floats", "pairs", "integers"})
   void the_numbered_header_of_a_csv_file_is_no_example(String table) throws IOException {
     ExampleFormat<String> format =
-        ExampleFormat.csvOfNumbers(
-            cells ->
-                cells.stream()
-                    .map(cell -> bits(Double.parseDouble(cell)))
-                    .collect(Collectors.joining("\t")));
+        ExampleFormat.csvOfNumbers(cells ->
+            cells.stream()
+                .map(cell -> bits(Double.parseDouble(cell)))
+                .collect(Collectors.joining("\t")));
 
     assertThat(epoch(table, format))
         .containsExactlyInAnyOrderElementsOf(Files.readAllLines(tables.resolve(table + ".txt")));

@@ -110,12 +110,11 @@ final class BlockSource implements NetworkSource {
       model.load(in);
     } finally {
       // DJL replaces the module of a script with that of the file, and does not delete the former.
-      modules.forEach(
-          (script, former) -> {
-            if (!former.equals(script.getHandle())) {
-              JniUtils.deleteModule(former);
-            }
-          });
+      modules.forEach((script, former) -> {
+        if (!former.equals(script.getHandle())) {
+          JniUtils.deleteModule(former);
+        }
+      });
     }
     if (!loading.done) {
       throw new MalformedModelException("the file does not have the format of DJL");

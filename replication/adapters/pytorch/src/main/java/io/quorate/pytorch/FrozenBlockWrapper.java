@@ -95,10 +95,8 @@ final class FrozenBlockWrapper {
           field.set(parent, wrapper);
         } else if (value instanceof BlockList children) {
           BlockList replaced = new BlockList();
-          children.forEach(
-              pair ->
-                  replaced.add(
-                      pair.getKey(), pair.getValue() == child ? wrapper : pair.getValue()));
+          children.forEach(pair ->
+              replaced.add(pair.getKey(), pair.getValue() == child ? wrapper : pair.getValue()));
           field.set(parent, replaced);
         }
       }

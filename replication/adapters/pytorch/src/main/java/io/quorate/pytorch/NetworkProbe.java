@@ -92,9 +92,8 @@ final class NetworkProbe {
             .toList();
     return network
         .apply(shape)
-        .map(
-            answer ->
-                answer.length == Integer.parseInt(fields[3]) && isClose(stored, sampleOf(answer)));
+        .map(answer ->
+            answer.length == Integer.parseInt(fields[3]) && isClose(stored, sampleOf(answer)));
   }
 
   private static boolean isClose(List<Float> stored, List<Float> now) {

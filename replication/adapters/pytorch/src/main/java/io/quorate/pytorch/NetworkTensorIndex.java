@@ -58,16 +58,15 @@ final class NetworkTensorIndex {
 
   /** Refuses a network whose frozen statistics have changed in training mode. */
   void requireFrozenStatistics() {
-    fixed.forEach(
-        (parameter, before) -> {
-          if (!Arrays.equals(before, values(parameter))) {
-            throw new IllegalArgumentException(
-                "frozen layer "
-                    + names.of(parameter)
-                    + " ran in training mode: let its parent keep it in a field of the type Block,"
-                    + " or pass false as its mode");
-          }
-        });
+    fixed.forEach((parameter, before) -> {
+      if (!Arrays.equals(before, values(parameter))) {
+        throw new IllegalArgumentException(
+            "frozen layer "
+                + names.of(parameter)
+                + " ran in training mode: let its parent keep it in a field of the type Block,"
+                + " or pass false as its mode");
+      }
+    });
   }
 
   /** The statistics of layers in Java that are not frozen. */
@@ -93,10 +92,9 @@ final class NetworkTensorIndex {
   ParameterLayout layout() {
     return new ParameterLayout(
         instance.weights().stream()
-            .map(
-                weight ->
-                    new ParameterLayout.Entry(
-                        names.of(weight.parameter()), shape(weight.parameter()), weight.from()))
+            .map(weight ->
+                new ParameterLayout.Entry(
+                    names.of(weight.parameter()), shape(weight.parameter()), weight.from()))
             .toList());
   }
 
@@ -104,12 +102,10 @@ final class NetworkTensorIndex {
   List<float[]> frozenValues() {
     List<float[]> values = new ArrayList<>();
     parameters.stream()
-        .filter(
-            parameter ->
-                !instance.isTrained(parameter)
-                    && (frozen.contains(parameter)
-                        || (!BatchNormCalibration.isStatistic(parameter)
-                            && !isConstant(parameter))))
+        .filter(parameter ->
+            !instance.isTrained(parameter)
+                && (frozen.contains(parameter)
+                    || (!BatchNormCalibration.isStatistic(parameter) && !isConstant(parameter))))
         .forEach(parameter -> values.add(values(parameter)));
     if (!values.isEmpty()) {
       buffers().stream()

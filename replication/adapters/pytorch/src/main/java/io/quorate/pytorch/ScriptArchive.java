@@ -82,14 +82,13 @@ final class ScriptArchive implements AutoCloseable {
       String names =
           code.lines().filter(line -> line.startsWith("  " + list)).findFirst().orElse("");
       Map<String, List<Object>> tensors = new LinkedHashMap<>();
-      attributes.forEach(
-          (name, value) -> {
-            if (names.contains('"' + name + '"')
-                && value instanceof PickleReader.Call call
-                && "torch._utils._rebuild_tensor_v2".equals(call.function)) {
-              tensors.put(name, items(call.arguments));
-            }
-          });
+      attributes.forEach((name, value) -> {
+        if (names.contains('"' + name + '"')
+            && value instanceof PickleReader.Call call
+            && "torch._utils._rebuild_tensor_v2".equals(call.function)) {
+          tensors.put(name, items(call.arguments));
+        }
+      });
       return tensors;
     }
 
@@ -368,15 +367,14 @@ final class ScriptArchive implements AutoCloseable {
   private byte[] markedCode(String name) throws IOException {
     return CLASS
         .matcher(new String(read(name), StandardCharsets.UTF_8))
-        .replaceAll(
-            found ->
-                Matcher.quoteReplacement(
-                    found
-                        .group()
-                        .replace(
-                            "\n  training : bool\n", "\n  training : bool\n  " + MARK + " : bool\n")
-                        .replaceAll(
-                            "\\bself\\.training\\b", "(self.training and not self." + MARK + ")")))
+        .replaceAll(found ->
+            Matcher.quoteReplacement(
+                found
+                    .group()
+                    .replace(
+                        "\n  training : bool\n", "\n  training : bool\n  " + MARK + " : bool\n")
+                    .replaceAll(
+                        "\\bself\\.training\\b", "(self.training and not self." + MARK + ")")))
         .getBytes(StandardCharsets.UTF_8);
   }
 

@@ -193,12 +193,11 @@ public final class DdpComparison implements AutoCloseable {
               members);
       nodes.add(node);
       Thread reader =
-          new Thread(
-              () ->
-                  node.inputReader()
-                      .lines()
-                      .filter(line -> line.matches("\\d+"))
-                      .forEach(step -> answers.add(new long[] {index, Long.parseLong(step)})));
+          new Thread(() ->
+              node.inputReader()
+                  .lines()
+                  .filter(line -> line.matches("\\d+"))
+                  .forEach(step -> answers.add(new long[] {index, Long.parseLong(step)})));
       reader.setDaemon(true);
       reader.start();
     }

@@ -62,12 +62,10 @@ class GradientTest {
       for (int shard = 0; shard < SHARDS; shard++) {
         int own = shard;
         digests.add(
-            lanes.submit(
-                () -> {
-                  Quadrants batch = Quadrants.generate(own / 2, 32);
-                  return ModelNameDigest.of(Gradients.of(model, parameters, batch, own).sum(), 1)
-                      + own;
-                }));
+            lanes.submit(() -> {
+              Quadrants batch = Quadrants.generate(own / 2, 32);
+              return ModelNameDigest.of(Gradients.of(model, parameters, batch, own).sum(), 1) + own;
+            }));
       }
       List<String> results = new ArrayList<>();
       for (Future<String> digest : digests) {
@@ -196,12 +194,11 @@ class GradientTest {
   void a_frozen_layer_is_not_trained_and_is_the_same_on_every_lane() throws Exception {
     try (TorchModel<Quadrants> whole = Quadrants.convolutional();
         TorchModel<Quadrants> model =
-            Quadrants.convolutional(
-                () -> {
-                  SequentialBlock network = Quadrants.convolutional(0);
-                  network.getChildren().get(0).getValue().freezeParameters(true);
-                  return network;
-                })) {
+            Quadrants.convolutional(() -> {
+              SequentialBlock network = Quadrants.convolutional(0);
+              network.getChildren().get(0).getValue().freezeParameters(true);
+              return network;
+            })) {
       // The first layer has 8 filters of 3 x 3 weights, and 8 biases.
       assertThat(model.size()).isEqualTo(whole.size() - 80);
       assertThat(digests(model, 3)).isEqualTo(digests(model, 1));
@@ -310,12 +307,11 @@ class GradientTest {
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessage("parameters must be 18 numbers, were 7");
     }
-    assertThatThrownBy(
-            () ->
-                TorchModel.of(
-                    () -> new SequentialBlock().add(list -> list),
-                    new Shape(1, 2),
-                    (network, rows, arrays) -> new TorchLoss(arrays.create(0f), 1)))
+    assertThatThrownBy(() ->
+            TorchModel.of(
+                () -> new SequentialBlock().add(list -> list),
+                new Shape(1, 2),
+                (network, rows, arrays) -> new TorchLoss(arrays.create(0f), 1)))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("the network has no parameters to train");
     Block single = Linear.builder().setUnits(1).build();

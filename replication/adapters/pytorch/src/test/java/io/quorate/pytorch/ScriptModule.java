@@ -114,18 +114,16 @@ final class ScriptModule {
                 + names(false)
                 + "]\n");
     StringBuilder out = new StringBuilder("c__torch__\n" + type + "\n)\u0081}(");
-    tensors.forEach(
-        (name, value) -> {
-          code.append("  ").append(name).append(" : Tensor\n");
-          out.append(text(name)).append(tensor(value, stored));
-        });
+    tensors.forEach((name, value) -> {
+      code.append("  ").append(name).append(" : Tensor\n");
+      out.append(text(name)).append(tensor(value, stored));
+    });
     code.append("  training : bool\n");
     out.append(text("training")).append(training ? '\u0088' : '\u0089');
-    parts.forEach(
-        (name, part) -> {
-          code.append("  ").append(name).append(" : __torch__.").append(part.type).append('\n');
-          out.append(text(name)).append(part.pickle(classes, stored));
-        });
+    parts.forEach((name, part) -> {
+      code.append("  ").append(name).append(" : __torch__.").append(part.type).append('\n');
+      out.append(text(name)).append(part.pickle(classes, stored));
+    });
     classes.add(
         code
             + "  def forward(self: __torch__."

@@ -229,13 +229,10 @@ class ServingTest {
 
       assertThat(served.predict(List.of(floats, Tensor.of(new double[] {1, 2}, 1, 2))))
           .hasSize(2)
-          .allSatisfy(
-              alone -> {
-                assertThat(alone.shape()).containsExactly(1);
-                assertThat(alone.floats()[0])
-                    .isFinite()
-                    .isCloseTo(together.floats()[0], within(1e-5f));
-              });
+          .allSatisfy(alone -> {
+            assertThat(alone.shape()).containsExactly(1);
+            assertThat(alone.floats()[0]).isFinite().isCloseTo(together.floats()[0], within(1e-5f));
+          });
     }
   }
 

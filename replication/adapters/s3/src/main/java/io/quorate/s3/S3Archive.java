@@ -154,14 +154,13 @@ public final class S3Archive implements CheckpointArchive {
   /** Skips other names: they belong to other programs. */
   private static List<CheckpointId> idsOf(Stream<String> names) {
     List<CheckpointId> ids = new ArrayList<>();
-    names.forEach(
-        name -> {
-          try {
-            ids.add(CheckpointId.parse(name));
-          } catch (IllegalArgumentException e) {
-            return;
-          }
-        });
+    names.forEach(name -> {
+      try {
+        ids.add(CheckpointId.parse(name));
+      } catch (IllegalArgumentException e) {
+        return;
+      }
+    });
     return ids;
   }
 
@@ -268,10 +267,9 @@ public final class S3Archive implements CheckpointArchive {
   private boolean isThere(String key, byte[] piece, int length) {
     try {
       HeadObjectResponse found =
-          send(
-              () ->
-                  client.headObject(
-                      head -> head.bucket(bucket).key(key).checksumMode(ChecksumMode.ENABLED)));
+          send(() ->
+              client.headObject(
+                  head -> head.bucket(bucket).key(key).checksumMode(ChecksumMode.ENABLED)));
       return Long.valueOf(length).equals(found.contentLength())
           && S3ChecksumVerifier.match(found, piece, length)
           && found.lastModified() != null
@@ -338,11 +336,10 @@ public final class S3Archive implements CheckpointArchive {
   @Override
   public boolean writeManifest(CheckpointId id, byte[] manifest) throws IOException {
     try {
-      send(
-          () ->
-              client.putObject(
-                  put -> put.bucket(bucket).key(manifests + id).ifNoneMatch("*"),
-                  RequestBody.fromBytes(manifest)));
+      send(() ->
+          client.putObject(
+              put -> put.bucket(bucket).key(manifests + id).ifNoneMatch("*"),
+              RequestBody.fromBytes(manifest)));
       return true;
     } catch (S3Exception e) {
       if (e.statusCode() == PRECONDITION_FAILED) {
@@ -394,10 +391,9 @@ public final class S3Archive implements CheckpointArchive {
     List<ObjectIdentifier> objects =
         keys.stream().map(key -> ObjectIdentifier.builder().key(key).build()).toList();
     try {
-      return send(
-              () ->
-                  client.deleteObjects(
-                      many -> many.bucket(bucket).delete(these -> these.objects(objects))))
+      return send(() ->
+              client.deleteObjects(
+                  many -> many.bucket(bucket).delete(these -> these.objects(objects))))
           .errors()
           .stream()
           .map(S3Error::key)
@@ -462,11 +458,9 @@ public final class S3Archive implements CheckpointArchive {
       return false;
     }
     return pages.stream()
-        .allMatch(
-            page -> {
-              Instant limit = serverTime(page).minus(age);
-              return page.contents().stream()
-                  .allMatch(piece -> piece.lastModified().isBefore(limit));
-            });
+        .allMatch(page -> {
+          Instant limit = serverTime(page).minus(age);
+          return page.contents().stream().allMatch(piece -> piece.lastModified().isBefore(limit));
+        });
   }
 }

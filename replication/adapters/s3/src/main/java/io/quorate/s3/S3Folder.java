@@ -106,9 +106,8 @@ public final class S3Folder implements DataFolder {
     }
     single = only.map(S3Object::key);
     versions.keySet().retainAll(objects.keySet());
-    objects.forEach(
-        (file, object) ->
-            versions.put(file, new Version(this, file, object.eTag(), object.size())));
+    objects.forEach((file, object) ->
+        versions.put(file, new Version(this, file, object.eTag(), object.size())));
     return TableFiles.select(objects.keySet());
   }
 

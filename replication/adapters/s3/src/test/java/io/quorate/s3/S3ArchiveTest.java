@@ -153,12 +153,11 @@ class S3ArchiveTest {
     CheckpointArchive full = archive("missing");
     CheckpointArchive limited =
         new S3Archive(
-            watched(
-                (method, arguments) -> {
-                  if (method.equals("getObjectAsBytes")) {
-                    throw refusal(403);
-                  }
-                }),
+            watched((method, arguments) -> {
+              if (method.equals("getObjectAsBytes")) {
+                throw refusal(403);
+              }
+            }),
             S3Server.BUCKET,
             "missing");
     for (CheckpointArchive each : List.of(full, limited)) {
@@ -193,23 +192,21 @@ class S3ArchiveTest {
             () -> writeShard(archive, id));
 
     assertThat(calls)
-        .allSatisfy(
-            call ->
-                assertThatThrownBy(call)
-                    .isExactlyInstanceOf(IOException.class)
-                    .hasMessageContaining("the S3 client is closed"));
+        .allSatisfy(call ->
+            assertThatThrownBy(call)
+                .isExactlyInstanceOf(IOException.class)
+                .hasMessageContaining("the S3 client is closed"));
   }
 
   @Test
   void objects_are_deleted_one_by_one_if_a_bulk_deletion_is_refused() throws Exception {
     CheckpointArchive archive =
         new S3Archive(
-            watched(
-                (method, arguments) -> {
-                  if (method.equals("deleteObjects")) {
-                    throw refusal(400);
-                  }
-                }),
+            watched((method, arguments) -> {
+              if (method.equals("deleteObjects")) {
+                throw refusal(400);
+              }
+            }),
             S3Server.BUCKET,
             "one-by-one");
     CheckpointId id = new CheckpointId(1, NodeId.of("n"));
@@ -288,12 +285,11 @@ class S3ArchiveTest {
   void a_single_refusal_without_a_reason_does_not_count_as_a_full_bucket() throws Exception {
     int[] puts = {0};
     S3Client refusingOnce =
-        watched(
-            (method, arguments) -> {
-              if (method.equals("putObject") && puts[0]++ == 0) {
-                throw S3Exception.builder().statusCode(400).requestId("request").build();
-              }
-            });
+        watched((method, arguments) -> {
+          if (method.equals("putObject") && puts[0]++ == 0) {
+            throw S3Exception.builder().statusCode(400).requestId("request").build();
+          }
+        });
     CheckpointArchive archive = new S3Archive(refusingOnce, S3Server.BUCKET, "refused-once");
     writeShard(archive, new CheckpointId(1, NodeId.of("n")));
 
@@ -303,10 +299,9 @@ class S3ArchiveTest {
   @Test
   void an_upload_that_is_cut_off_names_the_likely_causes_and_does_not_count_as_a_full_bucket() {
     S3Client cut =
-        watched(
-            (method, arguments) -> {
-              throw SdkClientException.create("no answer", new IOException("broken pipe"));
-            });
+        watched((method, arguments) -> {
+          throw SdkClientException.create("no answer", new IOException("broken pipe"));
+        });
     CheckpointArchive archive = new S3Archive(cut, S3Server.BUCKET, "cut");
 
     assertThatThrownBy(() -> writeShard(archive, new CheckpointId(1, NodeId.of("n"))))
@@ -325,10 +320,9 @@ class S3ArchiveTest {
   void a_list_that_is_answered_like_a_missing_object_points_to_the_endpoint() {
     AwsErrorDetails details = AwsErrorDetails.builder().errorCode("NoSuchKey").build();
     S3Client refusing =
-        watched(
-            (method, arguments) -> {
-              throw S3Exception.builder().statusCode(404).awsErrorDetails(details).build();
-            });
+        watched((method, arguments) -> {
+          throw S3Exception.builder().statusCode(404).awsErrorDetails(details).build();
+        });
 
     assertThatThrownBy(new S3Archive(refusing, S3Server.BUCKET, "endpoint")::list)
         .isExactlyInstanceOf(IOException.class)
@@ -361,17 +355,16 @@ class S3ArchiveTest {
 
   private static ThrowingCallable writeRefusedSilently(String requestId, boolean refusesEmpty) {
     S3Client refusing =
-        watched(
-            (method, arguments) -> {
-              if (!method.equals("putObject")) {
-                return;
-              }
-              if (((RequestBody) arguments[1]).optionalContentLength().orElseThrow() > 0) {
-                throw S3Exception.builder().statusCode(400).requestId(requestId).build();
-              } else if (refusesEmpty) {
-                throw refusal(403);
-              }
-            });
+        watched((method, arguments) -> {
+          if (!method.equals("putObject")) {
+            return;
+          }
+          if (((RequestBody) arguments[1]).optionalContentLength().orElseThrow() > 0) {
+            throw S3Exception.builder().statusCode(400).requestId(requestId).build();
+          } else if (refusesEmpty) {
+            throw refusal(403);
+          }
+        });
     CheckpointArchive archive = new S3Archive(refusing, S3Server.BUCKET, "silent");
     return () -> writeShard(archive, new CheckpointId(1, NodeId.of("n")));
   }
@@ -379,10 +372,9 @@ class S3ArchiveTest {
   private static ThrowingCallable writeRefusedWith(int status, String code) {
     AwsErrorDetails details = AwsErrorDetails.builder().errorCode(code).build();
     S3Client refusing =
-        watched(
-            (method, arguments) -> {
-              throw S3Exception.builder().statusCode(status).awsErrorDetails(details).build();
-            });
+        watched((method, arguments) -> {
+          throw S3Exception.builder().statusCode(status).awsErrorDetails(details).build();
+        });
     CheckpointArchive archive = new S3Archive(refusing, S3Server.BUCKET, "quota");
     return () -> writeShard(archive, new CheckpointId(1, NodeId.of("n")));
   }
@@ -413,12 +405,11 @@ class S3ArchiveTest {
     CheckpointId id = new CheckpointId(1, NodeId.of("n"));
     List<Long> puts = new ArrayList<>();
     S3Client noting =
-        watched(
-            (method, arguments) -> {
-              if (method.equals("putObject")) {
-                puts.add(((RequestBody) arguments[1]).optionalContentLength().orElseThrow());
-              }
-            });
+        watched((method, arguments) -> {
+          if (method.equals("putObject")) {
+            puts.add(((RequestBody) arguments[1]).optionalContentLength().orElseThrow());
+          }
+        });
     CheckpointArchive archive = new S3Archive(noting, S3Server.BUCKET, "broken-off");
     ShardSource breaksOff =
         out -> {
@@ -648,10 +639,9 @@ class S3ArchiveTest {
   @Test
   void a_failure_of_the_credentials_is_named() {
     S3Client client =
-        watched(
-            (method, arguments) -> {
-              throw new IllegalStateException("token file is missing");
-            });
+        watched((method, arguments) -> {
+          throw new IllegalStateException("token file is missing");
+        });
 
     assertThatThrownBy(new S3Archive(client, S3Server.BUCKET, "token")::list)
         .hasMessageContaining("token file is missing");
@@ -689,12 +679,11 @@ class S3ArchiveTest {
   @Test
   void status_404_without_an_error_code_means_that_an_object_is_missing() throws Exception {
     S3Client gateway =
-        watched(
-            (method, arguments) -> {
-              if (method.equals("getObjectAsBytes") || method.equals("deleteObject")) {
-                throw refusal(404);
-              }
-            });
+        watched((method, arguments) -> {
+          if (method.equals("getObjectAsBytes") || method.equals("deleteObject")) {
+            throw refusal(404);
+          }
+        });
     CheckpointArchive archive = new S3Archive(gateway, S3Server.BUCKET, "gateway");
     CheckpointId id = new CheckpointId(1, NodeId.of("n"));
 

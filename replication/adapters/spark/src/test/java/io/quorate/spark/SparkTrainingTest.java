@@ -254,10 +254,9 @@ class SparkTrainingTest {
     JavaRDD<double[]> unreadable =
         spark
             .parallelize(rows(), SHARDS)
-            .map(
-                row -> {
-                  throw new IllegalStateException("no such file");
-                });
+            .map(row -> {
+              throw new IllegalStateException("no such file");
+            });
     assertThatThrownBy(() -> train(unreadable))
         .isInstanceOf(ExecutionException.class)
         .hasMessageContaining("the Spark job has failed")
@@ -271,11 +270,10 @@ class SparkTrainingTest {
     JavaRDD<double[]> data =
         spark
             .parallelize(rows(), partitions)
-            .map(
-                row -> {
-                  READ.incrementAndGet();
-                  return row;
-                });
+            .map(row -> {
+              READ.incrementAndGet();
+              return row;
+            });
     Job<double[]> job = new Sharded(partitions);
     SparkTraining.run(
         data,
@@ -358,11 +356,10 @@ class SparkTrainingTest {
     JavaRDD<double[]> data = spark.parallelize(rows(), SHARDS);
     double[] reused = new double[3];
     JavaRDD<double[]> overwritten =
-        data.map(
-            row -> {
-              System.arraycopy(row, 0, reused, 0, row.length);
-              return reused;
-            });
+        data.map(row -> {
+          System.arraycopy(row, 0, reused, 0, row.length);
+          return reused;
+        });
     assertThat(train(overwritten).parameters()).containsExactly(train(data).parameters());
   }
 
@@ -371,29 +368,26 @@ class SparkTrainingTest {
     JavaRDD<Tuple2<Integer, DoubleWritable>> pairs =
         spark
             .parallelize(rows(), SHARDS)
-            .mapPartitions(
-                rows -> {
-                  DoubleWritable reused = new DoubleWritable();
-                  return Stream.iterate(0, row -> row + 1)
-                      .limit(100)
-                      .map(
-                          row -> {
-                            reused.set(row);
-                            return new Tuple2<>(row, reused);
-                          })
-                      .iterator();
-                });
+            .mapPartitions(rows -> {
+              DoubleWritable reused = new DoubleWritable();
+              return Stream.iterate(0, row -> row + 1)
+                  .limit(100)
+                  .map(row -> {
+                    reused.set(row);
+                    return new Tuple2<>(row, reused);
+                  })
+                  .iterator();
+            });
     Job<Tuple2<Integer, DoubleWritable>> job = new OnPairs();
 
-    assertThatThrownBy(
-            () ->
-                SparkTraining.run(
-                    pairs,
-                    job,
-                    node ->
-                        TrainingMaster.builder(node, job.options(), Optimizer.sgd(0.5))
-                            .initial(new float[3])
-                            .steps(2)))
+    assertThatThrownBy(() ->
+            SparkTraining.run(
+                pairs,
+                job,
+                node ->
+                    TrainingMaster.builder(node, job.options(), Optimizer.sgd(0.5))
+                        .initial(new float[3])
+                        .steps(2)))
         .hasStackTraceContaining("map each scala.Tuple2 to a new object");
   }
 
@@ -470,15 +464,14 @@ class SparkTrainingTest {
   @Test
   void a_master_of_another_job_is_refused() {
     TrainingOptions other = TrainingOptions.of("other", "v1", SHARDS, 1);
-    assertThatThrownBy(
-            () ->
-                SparkTraining.run(
-                    spark.parallelize(rows(), SHARDS),
-                    new Regression(),
-                    node ->
-                        TrainingMaster.builder(node, other, Optimizer.sgd(0.5))
-                            .initial(new float[3])
-                            .steps(1)))
+    assertThatThrownBy(() ->
+            SparkTraining.run(
+                spark.parallelize(rows(), SHARDS),
+                new Regression(),
+                node ->
+                    TrainingMaster.builder(node, other, Optimizer.sgd(0.5))
+                        .initial(new float[3])
+                        .steps(1)))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("its job is other, expected regression");
   }

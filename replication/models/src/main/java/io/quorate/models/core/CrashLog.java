@@ -198,10 +198,9 @@ public final class CrashLog {
       Predicate<RegistryReplicaState.OfTrial> wasRunning) {
     event.suspect =
         suspects.keySet().stream()
-            .filter(
-                each ->
-                    event.isChargedTo(each)
-                        || lease.state.trial(each.name, each.trial).filter(wasRunning).isPresent())
+            .filter(each ->
+                event.isChargedTo(each)
+                    || lease.state.trial(each.name, each.trial).filter(wasRunning).isPresent())
             .max(
                 Comparator.comparingLong(
                     each -> Objects.requireNonNull(suspects.get(each)).beganMillis));

@@ -169,10 +169,9 @@ public record ModelEntry(
     boolean isReplaced = main.isPresent() || !candidate().orElse(version).equals(version);
     return history.stream()
         .filter(event -> isReplaced || !event.isUntried())
-        .anyMatch(
-            event ->
-                event.version().equals(version)
-                    && (event.kind() == Kind.RELEASED || event.kind() == Kind.ROLLED_BACK));
+        .anyMatch(event ->
+            event.version().equals(version)
+                && (event.kind() == Kind.RELEASED || event.kind() == Kind.ROLLED_BACK));
   }
 
   /**

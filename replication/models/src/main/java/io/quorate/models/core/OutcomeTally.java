@@ -69,13 +69,12 @@ public record OutcomeTally(SortedMap<Integer, Sum> cells) {
   /** Adds the growth of one process's tally from {@code earlier} to {@code later}. */
   OutcomeTally plusGrowth(OutcomeTally earlier, OutcomeTally later) {
     SortedMap<Integer, Sum> next = new TreeMap<>(cells);
-    later.cells.forEach(
-        (cell, sum) -> {
-          Sum growth = sum.plus(earlier.cells.getOrDefault(cell, Sum.ZERO).negated());
-          if (growth.count > 0) {
-            next.merge(cell, growth, Sum::plus);
-          }
-        });
+    later.cells.forEach((cell, sum) -> {
+      Sum growth = sum.plus(earlier.cells.getOrDefault(cell, Sum.ZERO).negated());
+      if (growth.count > 0) {
+        next.merge(cell, growth, Sum::plus);
+      }
+    });
     return new OutcomeTally(next);
   }
 

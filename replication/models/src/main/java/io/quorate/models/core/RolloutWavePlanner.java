@@ -53,9 +53,8 @@ final class RolloutWavePlanner {
 
   private List<ReplicaLeaseTable.Lease> at(Stage stage) {
     return admitted.stream()
-        .filter(
-            lease ->
-                lease.state.trial(name, id).filter(trial -> trial.stage() == stage).isPresent())
+        .filter(lease ->
+            lease.state.trial(name, id).filter(trial -> trial.stage() == stage).isPresent())
         .toList();
   }
 
@@ -133,12 +132,11 @@ final class RolloutWavePlanner {
 
   private List<RolloutWave.Pilot> pilots() {
     return release.wave().pilots().stream()
-        .filter(
-            pilot ->
-                leases
-                    .find(pilot.process())
-                    .filter(lease -> lease.fate == ReplicaLeaseTable.Fate.LEFT)
-                    .isEmpty())
+        .filter(pilot ->
+            leases
+                .find(pilot.process())
+                .filter(lease -> lease.fate == ReplicaLeaseTable.Fate.LEFT)
+                .isEmpty())
         .toList();
   }
 
@@ -148,10 +146,9 @@ final class RolloutWavePlanner {
     boolean awaitsMember =
         waitedNanos < RESTART_NANOS
             && former.stream()
-                .anyMatch(
-                    node ->
-                        leases.isMember(node)
-                            && replicas.stream().noneMatch(lease -> lease.node.equals(node)));
+                .anyMatch(node ->
+                    leases.isMember(node)
+                        && replicas.stream().noneMatch(lease -> lease.node.equals(node)));
     List<ReplicaLeaseTable.Lease> informed =
         replicas.stream().filter(lease -> lease.state.trial(name, id).isPresent()).toList();
     if (2 * informed.size() <= replicas.size()) {
@@ -167,12 +164,10 @@ final class RolloutWavePlanner {
                 .thenComparing(lease -> !modelOf(lease).serving().equals(id.stable()))
                 .thenComparing(lease -> lease.node.equals(driver))
                 .thenComparingDouble(lease -> RolloutWave.rank(lease.node, id.version())))
-        .map(
-            lease ->
-                Stream.concat(
-                        pilots().stream(),
-                        Stream.of(new RolloutWave.Pilot(lease.node, lease.process)))
-                    .toList())
+        .map(lease ->
+            Stream.concat(
+                    pilots().stream(), Stream.of(new RolloutWave.Pilot(lease.node, lease.process)))
+                .toList())
         .map(next -> new TrialDecision.Widen(new RolloutWave(next, release.wave().reach())));
   }
 

@@ -80,12 +80,9 @@ class ReleaseCoreTest {
     long end = second + seconds;
     do {
       leases.tick(second++ * SECOND);
-      replicas.forEach(
-          (i, state) ->
-              leases.renew(
-                  NodeId.of("n" + i),
-                  i + 10_000 * restarts.getOrDefault(i, 0L),
-                  Optional.of(state)));
+      replicas.forEach((i, state) ->
+          leases.renew(
+              NodeId.of("n" + i), i + 10_000 * restarts.getOrDefault(i, 0L), Optional.of(state)));
       core = core == null ? new ReleaseCore("m", TRIAL, NodeId.of("a"), leases) : core;
       crashes.update(leases, List.of(entry));
       decision = core.decide(entry, leases, crashes);

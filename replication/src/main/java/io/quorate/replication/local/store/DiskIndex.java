@@ -366,28 +366,26 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
     }
     LsmTree.View<LogRecordLocation> view = places.freeze(boundOf(from), boundOf(to));
     ListedKeyCache listing = new ListedKeyCache(places.flushes());
-    reads.execute(
-        () -> {
-          List<Stored> listed = new ArrayList<>();
-          try (view) {
-            view.forEach(
-                boundOf(from),
-                boundOf(to),
-                (treeKey, place) -> {
-                  Key key = keyOf(treeKey);
-                  listed.add(place.entryOf(key));
-                  listing.add(key, place);
-                });
-          } catch (StorageException e) {
-            loop.execute(() -> result.completeExceptionally(e));
-            return;
-          }
-          loop.execute(
-              () -> {
-                lastListings = lastListings.merge(listing);
-                result.complete(listed);
-              });
-        });
+    reads.execute(() -> {
+      List<Stored> listed = new ArrayList<>();
+      try (view) {
+        view.forEach(
+            boundOf(from),
+            boundOf(to),
+            (treeKey, place) -> {
+              Key key = keyOf(treeKey);
+              listed.add(place.entryOf(key));
+              listing.add(key, place);
+            });
+      } catch (StorageException e) {
+        loop.execute(() -> result.completeExceptionally(e));
+        return;
+      }
+      loop.execute(() -> {
+        lastListings = lastListings.merge(listing);
+        result.complete(listed);
+      });
+    });
     return result;
   }
 
@@ -412,22 +410,21 @@ final class DiskIndex implements LogKeyIndex, LogIndexPersistence {
     long snapshot = folder.beginSnapshot(flush.names());
     LogIndexStatistics now = totals;
     hasUnsavedChanges = false;
-    return CompletableFuture.completedFuture(
-        () -> {
-          try {
-            SavedIndex saved = new SavedIndex(position, now, flush.write());
-            storage.replace(options.directory() + "/" + SavedIndex.FILE, saved.toBytes());
-          } catch (StorageException e) {
-            hasUnsavedChanges = true;
-            throw e;
-          }
-          folder.durable(snapshot);
-          // While that file is recent, a store that returns to the heap need not read its whole
-          // log.
-          if (position.segment() > firstTail + 1) {
-            storage.delete(options.directory() + "/" + IndexSnapshot.FILE);
-          }
-        });
+    return CompletableFuture.completedFuture(() -> {
+      try {
+        SavedIndex saved = new SavedIndex(position, now, flush.write());
+        storage.replace(options.directory() + "/" + SavedIndex.FILE, saved.toBytes());
+      } catch (StorageException e) {
+        hasUnsavedChanges = true;
+        throw e;
+      }
+      folder.durable(snapshot);
+      // While that file is recent, a store that returns to the heap need not read its whole
+      // log.
+      if (position.segment() > firstTail + 1) {
+        storage.delete(options.directory() + "/" + IndexSnapshot.FILE);
+      }
+    });
   }
 
   @Override

@@ -77,16 +77,15 @@ final class IndexLookupQueue {
       keys.add(next.poll());
     }
     DiskIndex.Lookup lookup = index.lookup();
-    reads.execute(
-        () -> {
-          List<DiskIndex.Found> found = new ArrayList<>();
-          try (lookup) {
-            keys.forEach(key -> found.add(lookup.find(key)));
-          } catch (StorageException e) {
-            loop.execute(() -> onFailure.accept(e));
-          }
-          loop.execute(() -> found(keys, found));
-        });
+    reads.execute(() -> {
+      List<DiskIndex.Found> found = new ArrayList<>();
+      try (lookup) {
+        keys.forEach(key -> found.add(lookup.find(key)));
+      } catch (StorageException e) {
+        loop.execute(() -> onFailure.accept(e));
+      }
+      loop.execute(() -> found(keys, found));
+    });
   }
 
   private void found(List<Key> keys, List<DiskIndex.Found> found) {

@@ -219,15 +219,14 @@ final class LogStructuredStore implements LocalStore {
     }
     long version = index.version();
     CompletableFuture<Optional<Cell>> result = new CompletableFuture<>();
-    reads.execute(
-        () -> {
-          try {
-            Cell cell = files.readRecord(entry.segment, entry.offset, entry.length).cell();
-            loop.execute(() -> wasRead(entry, version, cell, result));
-          } catch (StorageException e) {
-            loop.execute(() -> whenFound(entry.key(), () -> couldNotRead(entry, e, result)));
-          }
-        });
+    reads.execute(() -> {
+      try {
+        Cell cell = files.readRecord(entry.segment, entry.offset, entry.length).cell();
+        loop.execute(() -> wasRead(entry, version, cell, result));
+      } catch (StorageException e) {
+        loop.execute(() -> whenFound(entry.key(), () -> couldNotRead(entry, e, result)));
+      }
+    });
     return result;
   }
 
@@ -249,14 +248,13 @@ final class LogStructuredStore implements LocalStore {
     }
     // Merged or replaced meanwhile: what is there now is as good an answer.
     read(entry.key())
-        .whenComplete(
-            (cell, again) -> {
-              if (again == null) {
-                result.complete(cell);
-              } else {
-                result.completeExceptionally(again);
-              }
-            });
+        .whenComplete((cell, again) -> {
+          if (again == null) {
+            result.complete(cell);
+          } else {
+            result.completeExceptionally(again);
+          }
+        });
   }
 
   @Override
@@ -403,14 +401,13 @@ final class LogStructuredStore implements LocalStore {
   public CompletableFuture<List<Stored>> list(int from, int to) {
     return index
         .list(from, to)
-        .whenComplete(
-            (listed, failure) -> {
-              if (failure instanceof StorageException e) {
-                indexFailed(e);
-              } else if (failure == null && lookups.isPresent()) {
-                listed.forEach(stored -> requireFile((Entry) stored));
-              }
-            });
+        .whenComplete((listed, failure) -> {
+          if (failure instanceof StorageException e) {
+            indexFailed(e);
+          } else if (failure == null && lookups.isPresent()) {
+            listed.forEach(stored -> requireFile((Entry) stored));
+          }
+        });
   }
 
   /** Fails the store if a durable entry has no file, as a start with an index in memory does. */
@@ -474,16 +471,15 @@ final class LogStructuredStore implements LocalStore {
   }
 
   void deleteSegment(int segment, Runnable then) {
-    disk.execute(
-        () -> {
-          try {
-            files.delete(segment);
-          } catch (StorageException e) {
-            loop.execute(() -> fail(e));
-            return;
-          }
-          loop.execute(then);
-        });
+    disk.execute(() -> {
+      try {
+        files.delete(segment);
+      } catch (StorageException e) {
+        loop.execute(() -> fail(e));
+        return;
+      }
+      loop.execute(then);
+    });
   }
 
   @Override
@@ -529,12 +525,11 @@ final class LogStructuredStore implements LocalStore {
     cacheShare.close();
     memory.ifPresent(KeyMemoryAccount::close);
     saved.close();
-    disk.execute(
-        () -> {
-          files.close();
-          lock.close();
-          loop.execute(() -> shutdown.complete(null));
-        });
+    disk.execute(() -> {
+      files.close();
+      lock.close();
+      loop.execute(() -> shutdown.complete(null));
+    });
   }
 
   /** Damage that merging has come upon; the segment stays until the key is repaired. */

@@ -74,11 +74,9 @@ final class SnapshotSchedule {
     // log again.
     saved
         .capture(commit.position())
-        .thenAccept(
-            write ->
-                commit.whenDurable(
-                    commit.lastSequence(),
-                    () -> saved.writer().execute(() -> write(write, result))));
+        .thenAccept(write ->
+            commit.whenDurable(
+                commit.lastSequence(), () -> saved.writer().execute(() -> write(write, result))));
     return result;
   }
 
@@ -92,14 +90,13 @@ final class SnapshotSchedule {
       failure = e;
     }
     StorageException its = failure;
-    loop.execute(
-        () -> {
-          snapshotting = false;
-          if (its == null) {
-            result.complete(null);
-          } else {
-            result.completeExceptionally(its);
-          }
-        });
+    loop.execute(() -> {
+      snapshotting = false;
+      if (its == null) {
+        result.complete(null);
+      } else {
+        result.completeExceptionally(its);
+      }
+    });
   }
 }

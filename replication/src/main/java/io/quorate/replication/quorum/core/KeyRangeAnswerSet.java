@@ -108,13 +108,12 @@ public final class KeyRangeAnswerSet {
       }
     }
     List<Newest> all = new ArrayList<>();
-    newest.forEach(
-        (key, cell) -> {
-          int replicas = state.current().replicasOf(key.bytes()).size();
-          int needed = replicas - sizes.read(replicas) + 1;
-          List<NodeId> nodes = holders.get(key);
-          all.add(new Newest(key, cell, !state.isMoving() && nodes.size() >= needed, nodes.get(0)));
-        });
+    newest.forEach((key, cell) -> {
+      int replicas = state.current().replicasOf(key.bytes()).size();
+      int needed = replicas - sizes.read(replicas) + 1;
+      List<NodeId> nodes = holders.get(key);
+      all.add(new Newest(key, cell, !state.isMoving() && nodes.size() >= needed, nodes.get(0)));
+    });
     return all;
   }
 }

@@ -32,11 +32,10 @@ public final class AgreedPlacementRegister implements PlacementRegister {
     }
     return value
         .read()
-        .thenCompose(
-            found ->
-                found.isPresent() && decode(found.get().value()).epoch() == next.epoch() - 1
-                    ? value.compareAndSet(found.get().version(), bytes)
-                    : CompletableFuture.completedFuture(false));
+        .thenCompose(found ->
+            found.isPresent() && decode(found.get().value()).epoch() == next.epoch() - 1
+                ? value.compareAndSet(found.get().version(), bytes)
+                : CompletableFuture.completedFuture(false));
   }
 
   @Override

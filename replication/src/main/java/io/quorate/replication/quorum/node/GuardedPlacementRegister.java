@@ -76,12 +76,11 @@ final class GuardedPlacementRegister implements PlacementRegister {
   public Watch watch(Consumer<PlacementState> listener) {
     CompletableFuture<Watch> watch =
         scope.blocking(CallbackRoutes.of(environment).extensions(), () -> users.watch(listener));
-    watch.whenComplete(
-        (its, failure) -> {
-          if (failure != null) {
-            log.warn("placement register cannot be watched", failure);
-          }
-        });
+    watch.whenComplete((its, failure) -> {
+      if (failure != null) {
+        log.warn("placement register cannot be watched", failure);
+      }
+    });
     return () ->
         watch.thenAcceptAsync(
             its -> {

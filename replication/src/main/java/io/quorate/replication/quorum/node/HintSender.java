@@ -181,11 +181,10 @@ final class HintSender {
       // A damaged hint reads as absent, so the future does not fail.
       CompletableFuture<Optional<Cell>> hint = target.hints.read(key, target.pass);
       if (!hint.isDone()) {
-        hint.thenAccept(
-            its -> {
-              scope.execute(() -> continuePass(target));
-              gather(target, key, its);
-            });
+        hint.thenAccept(its -> {
+          scope.execute(() -> continuePass(target));
+          gather(target, key, its);
+        });
         return;
       }
       gather(target, key, hint.join());

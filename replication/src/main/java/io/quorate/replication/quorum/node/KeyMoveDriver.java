@@ -157,13 +157,12 @@ final class KeyMoveDriver implements AutoCloseable {
       answers.add(ask(node).thenAccept(result -> record(node, result)));
     }
     FutureCombinators.all(answers)
-        .whenComplete(
-            (v, failure) -> {
-              polling = false;
-              if (!scope.isClosed() && topology == topology()) {
-                act(topology);
-              }
-            });
+        .whenComplete((v, failure) -> {
+          polling = false;
+          if (!scope.isClosed() && topology == topology()) {
+            act(topology);
+          }
+        });
   }
 
   private void record(NodeId node, Result<MoveMessage.Report> result) {
@@ -273,14 +272,13 @@ final class KeyMoveDriver implements AutoCloseable {
     }
     table
         .dropStrays(fromLeaf)
-        .whenComplete(
-            (next, failure) -> {
-              if (failure == null) {
-                scope.execute(() -> drop(topology, next));
-              } else {
-                log.warn("moved keys not deleted yet", failure);
-              }
-            });
+        .whenComplete((next, failure) -> {
+          if (failure == null) {
+            scope.execute(() -> drop(topology, next));
+          } else {
+            log.warn("moved keys not deleted yet", failure);
+          }
+        });
   }
 
   @Override

@@ -103,14 +103,11 @@ final class PlacementBootstrap {
   private CompletableFuture<PlacementState> form(List<ListedNode> nodes, boolean hasFiles) {
     return register
         .read()
-        .thenCompose(
-            found ->
-                found
-                    .map(CompletableFuture::completedFuture)
-                    .orElseGet(
-                        () ->
-                            withZones(nodes)
-                                .thenCompose(all -> register.form(first(all, hasFiles)))));
+        .thenCompose(found ->
+            found
+                .map(CompletableFuture::completedFuture)
+                .orElseGet(() ->
+                    withZones(nodes).thenCompose(all -> register.form(first(all, hasFiles)))));
   }
 
   private static Placement first(List<ListedNode> nodes, boolean hasFiles) {
@@ -154,11 +151,10 @@ final class PlacementBootstrap {
               () ->
                   cluster
                       .listedNodes()
-                      .thenCompose(
-                          declared ->
-                              scope.isClosed() || keptGeneration < generation()
-                                  ? CompletableFuture.completedFuture(false)
-                                  : value.get().compareAndSet(0, bytes)),
+                      .thenCompose(declared ->
+                          scope.isClosed() || keptGeneration < generation()
+                              ? CompletableFuture.completedFuture(false)
+                              : value.get().compareAndSet(0, bytes)),
               INSISTING));
     }
   }

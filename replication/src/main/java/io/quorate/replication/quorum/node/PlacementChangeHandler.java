@@ -105,13 +105,12 @@ final class PlacementChangeHandler {
   CompletableFuture<PlacementState> change(
       OptionalLong epoch, PlacementChange change, Consumer<MoveProgress> listener) {
     return read()
-        .thenCompose(
-            newest -> {
-              Placement next = checked(newest, epoch, change);
-              return newcomersReady(newest, newest.moveTo(next), true)
-                  .thenCompose(v -> inZones(next))
-                  .thenCompose(zoned -> begin(newest.moveTo(zoned), listener));
-            });
+        .thenCompose(newest -> {
+          Placement next = checked(newest, epoch, change);
+          return newcomersReady(newest, newest.moveTo(next), true)
+              .thenCompose(v -> inZones(next))
+              .thenCompose(zoned -> begin(newest.moveTo(zoned), listener));
+        });
   }
 
   /** A node that is down keeps the zone that it has stated last. */
@@ -135,21 +134,20 @@ final class PlacementChangeHandler {
    */
   CompletableFuture<Void> use(SortedSet<NodeId> nodes, UnaryOperator<Placement> onNodes) {
     return read()
-        .thenCompose(
-            newest -> {
-              if (newest.isMoving()) {
-                CompletableFuture<?> ended =
-                    leadsTo(newest, nodes) ? follow(newest, any -> {}) : put(newest.cancelled());
-                return ended.thenCompose(v -> use(nodes, onNodes));
-              } else if (newest.nodes().equals(List.copyOf(nodes))) {
-                return CompletableFuture.completedFuture(null);
-              }
-              PlacementChange change = PlacementChange.to(onNodes.apply(newest.current()));
-              Placement next = checked(newest, OptionalLong.empty(), change);
-              return newcomersReady(newest, newest.moveTo(next), false)
-                  .thenCompose(v -> inZones(next))
-                  .thenCompose(zoned -> moveOrPlace(newest, zoned));
-            });
+        .thenCompose(newest -> {
+          if (newest.isMoving()) {
+            CompletableFuture<?> ended =
+                leadsTo(newest, nodes) ? follow(newest, any -> {}) : put(newest.cancelled());
+            return ended.thenCompose(v -> use(nodes, onNodes));
+          } else if (newest.nodes().equals(List.copyOf(nodes))) {
+            return CompletableFuture.completedFuture(null);
+          }
+          PlacementChange change = PlacementChange.to(onNodes.apply(newest.current()));
+          Placement next = checked(newest, OptionalLong.empty(), change);
+          return newcomersReady(newest, newest.moveTo(next), false)
+              .thenCompose(v -> inZones(next))
+              .thenCompose(zoned -> moveOrPlace(newest, zoned));
+        });
   }
 
   /** Returns whether the move adds only nodes of the list, and removes none of them. */
@@ -157,21 +155,19 @@ final class PlacementChangeHandler {
     List<NodeId> before = moving.current().nodes();
     List<NodeId> after = moving.next().orElseThrow().nodes();
     return moving.nodes().stream()
-        .allMatch(
-            node ->
-                before.contains(node) == after.contains(node)
-                    || after.contains(node) == nodes.contains(node));
+        .allMatch(node ->
+            before.contains(node) == after.contains(node)
+                || after.contains(node) == nodes.contains(node));
   }
 
   /** A store that has never served has no keys to move, and no quorum that could move them. */
   private CompletableFuture<Void> moveOrPlace(PlacementState newest, Placement next) {
     return mover
         .hasNeverServed(newest.nodes())
-        .thenCompose(
-            isEmpty ->
-                isEmpty
-                    ? put(new PlacementState(newest.epoch() + 1, next, Optional.empty()))
-                    : begin(newest.moveTo(next), any -> {}).thenRun(() -> {}));
+        .thenCompose(isEmpty ->
+            isEmpty
+                ? put(new PlacementState(newest.epoch() + 1, next, Optional.empty()))
+                : begin(newest.moveTo(next), any -> {}).thenRun(() -> {}));
   }
 
   private CompletableFuture<PlacementState> begin(
@@ -183,14 +179,13 @@ final class PlacementChangeHandler {
   /** Cancels the change in progress, so that all keys stay on their former replicas. */
   CompletableFuture<PlacementState> cancel() {
     return read()
-        .thenCompose(
-            newest -> {
-              if (!newest.isMoving()) {
-                throw new RefusedException("no change is in progress at epoch " + newest.epoch());
-              }
-              PlacementState cancelled = newest.cancelled();
-              return put(cancelled).thenApply(v -> cancelled);
-            });
+        .thenCompose(newest -> {
+          if (!newest.isMoving()) {
+            throw new RefusedException("no change is in progress at epoch " + newest.epoch());
+          }
+          PlacementState cancelled = newest.cancelled();
+          return put(cancelled).thenApply(v -> cancelled);
+        });
   }
 
   private CompletableFuture<PlacementState> read() {
@@ -382,12 +377,8 @@ final class PlacementChangeHandler {
     }
     return nodes.entrySet().stream()
         .limit(MAX_OBSTACLES)
-        .map(
-            each ->
-                each.getValue()
-                    + " lack keys"
-                    + (each.getKey().isEmpty() ? "" : ": ")
-                    + each.getKey())
+        .map(each ->
+            each.getValue() + " lack keys" + (each.getKey().isEmpty() ? "" : ": ") + each.getKey())
         .collect(Collectors.joining("; "));
   }
 

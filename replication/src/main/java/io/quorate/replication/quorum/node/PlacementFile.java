@@ -109,11 +109,9 @@ final class PlacementFile {
     String path = directory + "/" + FILE;
     try {
       return ChecksummedFile.find(storage, path, MAX_BYTES)
-          .map(
-              in ->
-                  new Kept(
-                      PlacementState.CODEC.decode(in.block()),
-                      in.remaining() > 0 ? in.varint() : 1));
+          .map(in ->
+              new Kept(
+                  PlacementState.CODEC.decode(in.block()), in.remaining() > 0 ? in.varint() : 1));
     } catch (MalformedException e) {
       throw new CorruptionException(path, 0, e.getMessage());
     }

@@ -90,15 +90,14 @@ final class PlacementFollower implements AutoCloseable {
     looking = true;
     exchange
         .ask(peer)
-        .whenComplete(
-            (state, failure) -> {
-              if (failure == null && state.isPresent()) {
-                looked();
-                offer(state.get());
-              } else if (!scope.isClosed()) {
-                read();
-              }
-            });
+        .whenComplete((state, failure) -> {
+          if (failure == null && state.isPresent()) {
+            looked();
+            offer(state.get());
+          } else if (!scope.isClosed()) {
+            read();
+          }
+        });
   }
 
   private void read() {
@@ -148,20 +147,19 @@ final class PlacementFollower implements AutoCloseable {
     steps
         .prepare(next)
         .thenCompose(v -> write(next))
-        .whenComplete(
-            (v, failure) -> {
-              going = false;
-              if (scope.isClosed()) {
-                return;
-              }
-              if (failure == null) {
-                steps.adopt(next);
-                go();
-              } else {
-                log.warn("placement rejected epoch={}", next.epoch(), failure);
-                scope.later(RETRY_NANOS, this::go);
-              }
-            });
+        .whenComplete((v, failure) -> {
+          going = false;
+          if (scope.isClosed()) {
+            return;
+          }
+          if (failure == null) {
+            steps.adopt(next);
+            go();
+          } else {
+            log.warn("placement rejected epoch={}", next.epoch(), failure);
+            scope.later(RETRY_NANOS, this::go);
+          }
+        });
   }
 
   private CompletableFuture<Void> write(PlacementState state) {

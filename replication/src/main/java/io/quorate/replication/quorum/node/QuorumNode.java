@@ -202,19 +202,18 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, StoreHost.No
     this.nodeChanges =
         register.map(its -> new QuorumReconfigurer(environment, loop, name, this, table, hintLog));
     this.placing =
-        register.map(
-            its ->
-                new PlacementSubsystem(
-                    environment,
-                    loop,
-                    table,
-                    repair,
-                    identity,
-                    its,
-                    options,
-                    name,
-                    zones,
-                    this::replan));
+        register.map(its ->
+            new PlacementSubsystem(
+                environment,
+                loop,
+                table,
+                repair,
+                identity,
+                its,
+                options,
+                name,
+                zones,
+                this::replan));
     new ZonePlacementMonitor(
             scope, self, zones, () -> topology().state(), placing.map(PlacementSubsystem::changes))
         .begin();
@@ -623,13 +622,12 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, StoreHost.No
       return;
     }
     submit(Operation.Kind.GET, key, Consistency.QUORUM, null, 0, 2_000_000_000L, false)
-        .whenComplete(
-            (outcome, failure) -> {
-              repairing.remove(key);
-              if (outcome instanceof CoordinatorCore.Outcome.Done done && !submissions.isClosed()) {
-                replica.repair(key, done.cell());
-              }
-            });
+        .whenComplete((outcome, failure) -> {
+          repairing.remove(key);
+          if (outcome instanceof CoordinatorCore.Outcome.Done done && !submissions.isClosed()) {
+            replica.repair(key, done.cell());
+          }
+        });
   }
 
   ReplicaStatus status() {

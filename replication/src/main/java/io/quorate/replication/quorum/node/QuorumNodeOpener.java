@@ -61,17 +61,16 @@ final class QuorumNodeOpener {
   /** Opens a node with a fixed placement. */
   CompletableFuture<QuorumNode> fixed(Placement placement) {
     return kept()
-        .thenCompose(
-            kept -> {
-              if (kept.isPresent()) {
-                throw new StorageException(
-                    directory
-                        + " belongs to a store with a changeable placement, at epoch "
-                        + kept.get().epoch()
-                        + ": it cannot be opened with a fixed placement");
-              }
-              return opened(PlacementTopology.of(placement), false, Optional.empty());
-            });
+        .thenCompose(kept -> {
+          if (kept.isPresent()) {
+            throw new StorageException(
+                directory
+                    + " belongs to a store with a changeable placement, at epoch "
+                    + kept.get().epoch()
+                    + ": it cannot be opened with a fixed placement");
+          }
+          return opened(PlacementTopology.of(placement), false, Optional.empty());
+        });
   }
 
   /** Opens a node that follows the placement in a register. */
@@ -93,17 +92,15 @@ final class QuorumNodeOpener {
             scope
                 .blocking(disk, () -> environment.storage().exists(directory))
                 .thenCompose(forming::form)
-                .thenApply(
-                    state -> {
-                      generation = forming.generation();
-                      return state;
-                    });
+                .thenApply(state -> {
+                  generation = forming.generation();
+                  return state;
+                });
     return kept()
-        .thenCompose(
-            kept -> {
-              kept.ifPresent(state -> forming.restore(state, generation));
-              return following(register, kept, first);
-            });
+        .thenCompose(kept -> {
+          kept.ifPresent(state -> forming.restore(state, generation));
+          return following(register, kept, first);
+        });
   }
 
   private CompletableFuture<QuorumNode> following(
@@ -145,14 +142,13 @@ final class QuorumNodeOpener {
     return cells
         .prepare(topology, loop)
         .thenRun(cells::adopt)
-        .thenCompose(
-            v ->
-                scope.<Void>blocking(
-                    disk,
-                    () -> {
-                      file.write(topology.state(), generation);
-                      return null;
-                    }));
+        .thenCompose(v ->
+            scope.<Void>blocking(
+                disk,
+                () -> {
+                  file.write(topology.state(), generation);
+                  return null;
+                }));
   }
 
   private CompletableFuture<QuorumNode> withHints(
@@ -167,35 +163,32 @@ final class QuorumNodeOpener {
             .withCacheBytes(1 << 20)
             .withDurability(LocalOptions.Durability.WRITTEN);
     return LocalStore.open(environment, loop, hints)
-        .thenCompose(
-            store -> {
-              CompletableFuture<QuorumNode> node = new CompletableFuture<>();
-              FutureCombinators.complete(
-                  node,
-                  () ->
-                      new QuorumNode(
-                          environment,
-                          loop,
-                          options,
-                          generation,
-                          identity,
-                          cells,
-                          new HintLog(
-                              store, options.limits().maxHints(), cells.store()::isWritable),
-                          zones,
-                          register));
-              return FutureCombinators.endingOnFailure(node, store::shutdown);
-            });
+        .thenCompose(store -> {
+          CompletableFuture<QuorumNode> node = new CompletableFuture<>();
+          FutureCombinators.complete(
+              node,
+              () ->
+                  new QuorumNode(
+                      environment,
+                      loop,
+                      options,
+                      generation,
+                      identity,
+                      cells,
+                      new HintLog(store, options.limits().maxHints(), cells.store()::isWritable),
+                      zones,
+                      register));
+          return FutureCombinators.endingOnFailure(node, store::shutdown);
+        });
   }
 
   private CompletableFuture<Optional<PlacementState>> kept() {
     return scope
         .blocking(disk, file::read)
-        .thenApply(
-            kept -> {
-              kept.ifPresent(found -> generation = found.generation());
-              return kept.map(PlacementFile.Kept::state);
-            });
+        .thenApply(kept -> {
+          kept.ifPresent(found -> generation = found.generation());
+          return kept.map(PlacementFile.Kept::state);
+        });
   }
 
   /** Waits up to a minute for a placement. */

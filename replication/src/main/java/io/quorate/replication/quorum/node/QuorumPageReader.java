@@ -172,12 +172,11 @@ final class QuorumPageReader implements AutoCloseable {
     }
     return table
         .read(query.key.get())
-        .thenApply(
-            held -> {
-              ByteWriter out = new ByteWriter();
-              held.orElseThrow(() -> new RefusedException("the key is gone")).write(out);
-              return out.toByteArray();
-            });
+        .thenApply(held -> {
+          ByteWriter out = new ByteWriter();
+          held.orElseThrow(() -> new RefusedException("the key is gone")).write(out);
+          return out.toByteArray();
+        });
   }
 
   private CompletableFuture<Cell> valueOn(NodeId holder, Key key) {
@@ -287,25 +286,23 @@ final class QuorumPageReader implements AutoCloseable {
       }
       CompletableFuture<KeyRangeAnswerSet> answered = new CompletableFuture<>();
       ask(from, clock.monotonicNanos() + TIMEOUT_NANOS, awaited, answered);
-      return answered.thenCompose(
-          answers -> {
-            answers.unheard().forEach(unread);
-            if (withValues) {
-              List<KeyRangeAnswerSet.Newest> keys = new ArrayList<>();
-              answers.newest().forEach(keys::add);
-              // Similar keys have similar sizes. In this order, the mean predicts the next values.
-              keys.sort(Comparator.comparingLong(its -> its.key().hash()));
-              listed.addAll(keys);
-              restEnd = answers.nextLeaf();
-              return read(from);
-            }
-            KeyScanPage page =
-                new KeyScanPage(new ArrayList<>(), new TreeMap<>(), answers.nextLeaf());
-            answers
-                .newest()
-                .forEach(its -> page.found().add(new KeyScanPage.Found(its.key(), its.cell())));
-            return CompletableFuture.completedFuture(page);
-          });
+      return answered.thenCompose(answers -> {
+        answers.unheard().forEach(unread);
+        if (withValues) {
+          List<KeyRangeAnswerSet.Newest> keys = new ArrayList<>();
+          answers.newest().forEach(keys::add);
+          // Similar keys have similar sizes. In this order, the mean predicts the next values.
+          keys.sort(Comparator.comparingLong(its -> its.key().hash()));
+          listed.addAll(keys);
+          restEnd = answers.nextLeaf();
+          return read(from);
+        }
+        KeyScanPage page = new KeyScanPage(new ArrayList<>(), new TreeMap<>(), answers.nextLeaf());
+        answers
+            .newest()
+            .forEach(its -> page.found().add(new KeyScanPage.Found(its.key(), its.cell())));
+        return CompletableFuture.completedFuture(page);
+      });
     }
 
     private boolean hasMoreKeys() {
@@ -337,14 +334,11 @@ final class QuorumPageReader implements AutoCloseable {
 
     private CompletableFuture<?> readHere(
         KeyRangeAnswerSet.Newest its, List<KeyScanPage.Found> found) {
-      return diskPace.read(
-          size ->
-              localValue(its)
-                  .thenAccept(
-                      held ->
-                          held.ifPresentOrElse(
-                              cell -> size.accept(add(its.key(), cell, found)),
-                              () -> remote.add(its))));
+      return diskPace.read(size ->
+          localValue(its)
+              .thenAccept(held ->
+                  held.ifPresentOrElse(
+                      cell -> size.accept(add(its.key(), cell, found)), () -> remote.add(its))));
     }
 
     private CompletableFuture<?> fetch(
@@ -355,16 +349,14 @@ final class QuorumPageReader implements AutoCloseable {
               (int) (fetchedBytes / fetchedValues),
               () ->
                   readRemote(its)
-                      .thenAccept(
-                          cell -> {
-                            fetchedValues++;
-                            fetchedBytes += add(key, cell, found);
-                          }))
-          .exceptionally(
-              failure -> {
-                unreadable.put(key, FailureInspector.cause(failure).getMessage());
-                return null;
-              });
+                      .thenAccept(cell -> {
+                        fetchedValues++;
+                        fetchedBytes += add(key, cell, found);
+                      }))
+          .exceptionally(failure -> {
+            unreadable.put(key, FailureInspector.cause(failure).getMessage());
+            return null;
+          });
     }
 
     private CompletableFuture<Cell> readRemote(KeyRangeAnswerSet.Newest its) {

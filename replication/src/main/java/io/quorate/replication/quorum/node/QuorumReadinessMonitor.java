@@ -64,14 +64,13 @@ final class QuorumReadinessMonitor {
       return;
     }
     node.submit(Operation.Kind.GET, PROBE, Consistency.QUORUM, null, 0, PROBE_NANOS, false)
-        .whenComplete(
-            (outcome, failure) -> {
-              if (outcome instanceof CoordinatorCore.Outcome.Done) {
-                ready.complete(null);
-              } else {
-                retry(failure == null ? outcome.toString() : failure.getMessage(), this::look);
-              }
-            });
+        .whenComplete((outcome, failure) -> {
+          if (outcome instanceof CoordinatorCore.Outcome.Done) {
+            ready.complete(null);
+          } else {
+            retry(failure == null ? outcome.toString() : failure.getMessage(), this::look);
+          }
+        });
   }
 
   /** The reason why the replica of {@code node} does not serve. */

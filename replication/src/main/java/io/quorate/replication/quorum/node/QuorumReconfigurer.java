@@ -143,11 +143,10 @@ final class QuorumReconfigurer implements AutoCloseable {
     return node.placing()
         .changes()
         .use(nodes, onNodes)
-        .thenCompose(
-            settled -> {
-              decommission.beginFrom(former);
-              return decommission.await(nodes, other -> !nodes.contains(other));
-            });
+        .thenCompose(settled -> {
+          decommission.beginFrom(former);
+          return decommission.await(nodes, other -> !nodes.contains(other));
+        });
   }
 
   private CompletableFuture<?> finish(List<NodeId> nodes) {
@@ -171,13 +170,12 @@ final class QuorumReconfigurer implements AutoCloseable {
       }
     }
     return kept.thenCompose(done -> node.repair().handOff())
-        .thenRun(
-            () -> {
-              if (strandedHints > 0) {
-                throw new DecommissionProtocol.Impossible(
-                    "its disk has no room to pass on " + strandedHints + " hints");
-              }
-            });
+        .thenRun(() -> {
+          if (strandedHints > 0) {
+            throw new DecommissionProtocol.Impossible(
+                "its disk has no room to pass on " + strandedHints + " hints");
+          }
+        });
   }
 
   /** Turns a hint into a key of this node, which any of its replicas can take. */

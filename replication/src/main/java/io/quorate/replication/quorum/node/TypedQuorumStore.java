@@ -172,13 +172,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         new QuorumOperations<>(this, keyCodec, valueCodec, QuorumOperations.Nodes.CLUSTER);
     host.adopt(cluster, this, new StoreHost.Part(spec, operations, this::hasData, this::converge));
     begin(
-        openNode(
-            opener ->
-                host.inOwnDirectory(
-                    () -> {
-                      host.share(cluster, shared(register.isPresent()));
-                      return opener.forming(forming);
-                    })));
+        openNode(opener ->
+            host.inOwnDirectory(() -> {
+              host.share(cluster, shared(register.isPresent()));
+              return opener.forming(forming);
+            })));
     host.own(cluster.watchNodes(this::rememberZones));
     forming.excuseAbsent(() -> Optional.ofNullable(node));
   }
@@ -187,12 +185,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
       Function<QuorumNodeOpener, CompletableFuture<QuorumNode>> opening,
       QuorumOperations.Nodes nodes) {
     return openNode(opening)
-        .thenApply(
-            opened -> {
-              begin(CompletableFuture.completedFuture(opened));
-              host.register(new QuorumOperations<>(this, keyCodec, valueCodec, nodes));
-              return this;
-            });
+        .thenApply(opened -> {
+          begin(CompletableFuture.completedFuture(opened));
+          host.register(new QuorumOperations<>(this, keyCodec, valueCodec, nodes));
+          return this;
+        });
   }
 
   private CompletableFuture<QuorumNode> openNode(
@@ -224,12 +221,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   private CompletableFuture<Void> hasData() {
-    return gate.pass(
-        () ->
-            node.calls()
-                .begin(
-                    StoreCallRunner.NO_LIMIT,
-                    has -> QuorumReadinessMonitor.awaitData(node, environment.clock(), has)));
+    return gate.pass(() ->
+        node.calls()
+            .begin(
+                StoreCallRunner.NO_LIMIT,
+                has -> QuorumReadinessMonitor.awaitData(node, environment.clock(), has)));
   }
 
   private CompletableFuture<Handoff> converge(Reconfiguration change) {
@@ -373,17 +369,16 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     long deadlineNanos =
         values.isReadAtOnce() ? 0 : environment.clock().monotonicNanos() + timeoutNanos;
     node.submit(Operation.Kind.GET, key, level, null, 0, timeoutNanos, bulkSize != null)
-        .whenComplete(
-            (outcome, failure) -> {
-              if (failure != null) {
-                end.accept(null, failure);
-                return;
-              }
-              if (bulkSize != null && outcome instanceof CoordinatorCore.Outcome.Done done) {
-                bulkSize.accept(done.cell().value().length);
-              }
-              decode(key, outcome, deadlineNanos).whenComplete(end);
-            });
+        .whenComplete((outcome, failure) -> {
+          if (failure != null) {
+            end.accept(null, failure);
+            return;
+          }
+          if (bulkSize != null && outcome instanceof CoordinatorCore.Outcome.Done done) {
+            bulkSize.accept(done.cell().value().length);
+          }
+          decode(key, outcome, deadlineNanos).whenComplete(end);
+        });
   }
 
   /** Runs on the loop, which only waits for the library's own codecs. */
@@ -516,13 +511,12 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   private CompletableFuture<Long> visit(BiConsumer<? super K, ? super Versioned<V>> visitor) {
     return scan(false)
-        .forEach(
-            found -> {
-              K key = values.read(found.key());
-              Versioned<V> value =
-                  values.versioned(found.key(), found.cell(), node.clock().wallMillis());
-              return () -> visitor.accept(key, value);
-            });
+        .forEach(found -> {
+          K key = values.read(found.key());
+          Versioned<V> value =
+              values.versioned(found.key(), found.cell(), node.clock().wallMillis());
+          return () -> visitor.accept(key, value);
+        });
   }
 
   @Override
@@ -559,12 +553,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Void> ready() {
-    return gate.pass(
-        () ->
-            node.calls()
-                .begin(
-                    StoreCallRunner.NO_LIMIT,
-                    ready -> QuorumReadinessMonitor.await(node, environment.clock(), ready)));
+    return gate.pass(() ->
+        node.calls()
+            .begin(
+                StoreCallRunner.NO_LIMIT,
+                ready -> QuorumReadinessMonitor.await(node, environment.clock(), ready)));
   }
 
   @Override
@@ -574,11 +567,10 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Void> acceptLoss() {
-    return onLoop(
-        () -> {
-          node.repair().acceptLoss();
-          return CompletableFuture.completedFuture(null);
-        });
+    return onLoop(() -> {
+      node.repair().acceptLoss();
+      return CompletableFuture.completedFuture(null);
+    });
   }
 
   /**
@@ -586,14 +578,13 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
    * nodes.
    */
   CompletableFuture<Void> acceptLoss(List<NodeId> unreachable) {
-    return onLoop(
-        () -> {
-          node.placing().mover().abandon(unreachable);
-          if (unreachable.isEmpty() || node.repair().awaitsOwnKeys()) {
-            node.repair().acceptLoss();
-          }
-          return CompletableFuture.completedFuture(null);
-        });
+    return onLoop(() -> {
+      node.placing().mover().abandon(unreachable);
+      if (unreachable.isEmpty() || node.repair().awaitsOwnKeys()) {
+        node.repair().acceptLoss();
+      }
+      return CompletableFuture.completedFuture(null);
+    });
   }
 
   @Override

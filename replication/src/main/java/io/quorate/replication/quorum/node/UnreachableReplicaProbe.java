@@ -55,15 +55,14 @@ final class UnreachableReplicaProbe {
     its.askedNanos = nowNanos;
     question
         .apply(replica)
-        .whenComplete(
-            (answer, failure) -> {
-              its.asking = false;
-              its.isReachable = failure == null;
-              its.reason =
-                  failure == null
-                      ? "it can be reached, and has not answered in time"
-                      : String.valueOf(FailureInspector.cause(failure).getMessage());
-            });
+        .whenComplete((answer, failure) -> {
+          its.asking = false;
+          its.isReachable = failure == null;
+          its.reason =
+              failure == null
+                  ? "it can be reached, and has not answered in time"
+                  : String.valueOf(FailureInspector.cause(failure).getMessage());
+        });
   }
 
   /** The reason why the replica does not answer. */

@@ -183,11 +183,10 @@ class StoreOnDiskTest extends LocalStoreConformance {
         machine.putDurably(key(i), cell(i + 1, 100));
       }
 
-      machine.onLoop(
-          () -> {
-            store.read(key(0));
-            store.forget(key(0));
-          });
+      machine.onLoop(() -> {
+        store.read(key(0));
+        store.forget(key(0));
+      });
       machine.simulation.run(SECOND);
 
       assertThat(machine.find(key(0))).isEmpty();
@@ -207,11 +206,10 @@ class StoreOnDiskTest extends LocalStoreConformance {
       LocalStore store = machine.store();
       List<String> failures = new ArrayList<>();
 
-      machine.onLoop(
-          () -> {
-            store.onFailure(failure -> failures.add(failure.getMessage()));
-            store.list(0, 1 << 16);
-          });
+      machine.onLoop(() -> {
+        store.onFailure(failure -> failures.add(failure.getMessage()));
+        store.list(0, 1 << 16);
+      });
       machine.simulation.run(SECOND);
 
       assertThat(failures).singleElement().asString().contains("segment-0000000001", "missing");
@@ -248,19 +246,18 @@ class StoreOnDiskTest extends LocalStoreConformance {
       }
       LocalStore store = machine.store();
       List<Long> found = new ArrayList<>();
-      machine.onLoop(
-          () -> {
-            assertThat(found).isEmpty();
-            for (int i = 0; i < 3; i++) {
-              int version = 2_000 + i;
-              store.whenFound(
-                  key(3),
-                  () -> {
-                    found.add(store.find(key(3)).orElseThrow().tag().time());
-                    store.put(key(3), cell(version, 10));
-                  });
-            }
-          });
+      machine.onLoop(() -> {
+        assertThat(found).isEmpty();
+        for (int i = 0; i < 3; i++) {
+          int version = 2_000 + i;
+          store.whenFound(
+              key(3),
+              () -> {
+                found.add(store.find(key(3)).orElseThrow().tag().time());
+                store.put(key(3), cell(version, 10));
+              });
+        }
+      });
       machine.simulation.run(SECOND);
 
       assertThat(found).containsExactly(4L, 2_000L, 2_001L);
@@ -287,23 +284,19 @@ class StoreOnDiskTest extends LocalStoreConformance {
               .node
               .environment()
               .eventLoop("store")
-              .execute(
-                  () -> {
-                    if (writes) {
-                      store.whenFound(key, () -> store.put(key, cell(version, 20)));
-                      newest[number] = version;
-                    } else {
-                      long before = newest[number];
-                      store
-                          .read(key)
-                          .thenAccept(
-                              cell ->
-                                  versions.add(
-                                      new long[] {
-                                        before, cell.map(its -> its.tag().time()).orElse(0L)
-                                      }));
-                    }
-                  });
+              .execute(() -> {
+                if (writes) {
+                  store.whenFound(key, () -> store.put(key, cell(version, 20)));
+                  newest[number] = version;
+                } else {
+                  long before = newest[number];
+                  store
+                      .read(key)
+                      .thenAccept(cell ->
+                          versions.add(
+                              new long[] {before, cell.map(its -> its.tag().time()).orElse(0L)}));
+                }
+              });
           machine.simulation.run(Duration.ofNanos(1 + random.nextInt(30_000)));
         }
         machine.simulation.run(SECOND);

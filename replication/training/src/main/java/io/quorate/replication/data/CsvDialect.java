@@ -167,11 +167,8 @@ record CsvDialect(
   private static boolean hasMark(List<List<String>> rows, char mark) {
     return rows.stream()
         .flatMap(List::stream)
-        .anyMatch(
-            cell ->
-                cell.indexOf(mark) >= 0
-                    && isNumber(cell)
-                    && !AMBIGUOUS.matcher(bare(cell)).matches());
+        .anyMatch(cell ->
+            cell.indexOf(mark) >= 0 && isNumber(cell) && !AMBIGUOUS.matcher(bare(cell)).matches());
   }
 
   boolean hasDecimalPoints() {

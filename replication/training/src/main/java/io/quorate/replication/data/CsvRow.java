@@ -39,13 +39,12 @@ public final class CsvRow {
       return plain;
     }
     return otherNumber(column)
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "column "
-                        + column
-                        + (text(column).isBlank() ? " is empty" : " is " + text(column).strip())
-                        + ": read it with optionalNumber if that is allowed"));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "column "
+                    + column
+                    + (text(column).isBlank() ? " is empty" : " is " + text(column).strip())
+                    + ": read it with optionalNumber if that is allowed"));
   }
 
   /**

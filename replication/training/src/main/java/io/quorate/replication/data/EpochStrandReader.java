@@ -133,13 +133,12 @@ final class EpochStrandReader<E> {
     E example =
         reading
             .next()
-            .orElseThrow(
-                () ->
-                    new IOException(
-                        now.name()
-                            + " has changed since it was counted: it had "
-                            + now.examples()
-                            + " examples when it was counted"));
+            .orElseThrow(() ->
+                new IOException(
+                    now.name()
+                        + " has changed since it was counted: it had "
+                        + now.examples()
+                        + " examples when it was counted"));
     requireMark(now, next - files.start(file), reading.begin());
     lastBytes = reading.reader().position().offset() - reading.begin().offset();
     next++;

@@ -116,15 +116,14 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     ReplyFuture<T> result = new ReplyFuture<>(environment);
     environment
         .blockingExecutor("training-data")
-        .execute(
-            () -> {
-              try {
-                result.settle(work.call(), null);
-              } catch (Exception | Error e) {
-                // The user's code may have failed too: the error must reach the caller.
-                result.settle(null, e);
-              }
-            });
+        .execute(() -> {
+          try {
+            result.settle(work.call(), null);
+          } catch (Exception | Error e) {
+            // The user's code may have failed too: the error must reach the caller.
+            result.settle(null, e);
+          }
+        });
     return result;
   }
 
@@ -360,15 +359,14 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       return;
     }
     try {
-      ahead.execute(
-          () -> {
-            try {
-              piece(key, 0, stretch);
-            } catch (RuntimeException e) {
-              // The caller that needs the window will read it and get this failure.
-              return;
-            }
-          });
+      ahead.execute(() -> {
+        try {
+          piece(key, 0, stretch);
+        } catch (RuntimeException e) {
+          // The caller that needs the window will read it and get this failure.
+          return;
+        }
+      });
     } catch (RejectedExecutionException e) {
       // The environment is closing: no more windows will be read.
       return;

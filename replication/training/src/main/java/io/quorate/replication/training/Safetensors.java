@@ -225,15 +225,14 @@ final class Safetensors {
     return Arrays.stream(Type.values())
         .filter(type -> type.name().equals(tensor.type()))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new IOException(
-                    "tensor "
-                        + tensor.name()
-                        + " has the type "
-                        + tensor.type()
-                        + "; supported are "
-                        + List.of(Type.values())));
+        .orElseThrow(() ->
+            new IOException(
+                "tensor "
+                    + tensor.name()
+                    + " has the type "
+                    + tensor.type()
+                    + "; supported are "
+                    + List.of(Type.values())));
   }
 
   private static ByteBuffer next(InputStream in, int bytes, String part) throws IOException {

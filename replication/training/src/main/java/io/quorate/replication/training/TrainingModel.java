@@ -49,9 +49,8 @@ public final class TrainingModel {
       CheckpointStore checkpoints, String job) {
     Objects.requireNonNull(job, "job");
     return StateShardCodec.newestOf(checkpoints, job)
-        .thenApply(
-            found ->
-                found.filter(info -> StateShardCodec.jobOf(info).filter(job::equals).isPresent()))
+        .thenApply(found ->
+            found.filter(info -> StateShardCodec.jobOf(info).filter(job::equals).isPresent()))
         .thenCompose(found -> read(checkpoints, found));
   }
 

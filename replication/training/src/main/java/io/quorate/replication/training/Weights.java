@@ -167,12 +167,11 @@ public final class Weights {
    */
   public Map<String, String> preprocessing() {
     SortedMap<String, String> fitted = new TreeMap<>();
-    metadata.forEach(
-        (key, value) -> {
-          if (key.startsWith(PREPROCESSING)) {
-            fitted.put(key.substring(PREPROCESSING.length()), value);
-          }
-        });
+    metadata.forEach((key, value) -> {
+      if (key.startsWith(PREPROCESSING)) {
+        fitted.put(key.substring(PREPROCESSING.length()), value);
+      }
+    });
     return Collections.unmodifiableSortedMap(fitted);
   }
 
@@ -196,19 +195,16 @@ public final class Weights {
   public Weights renamed(UnaryOperator<String> names) {
     List<ParameterLayout.Entry> moved =
         layout.entries().stream()
-            .map(
-                entry ->
-                    new ParameterLayout.Entry(
-                        names.apply(entry.name()), entry.shape(), entry.from()))
+            .map(entry ->
+                new ParameterLayout.Entry(names.apply(entry.name()), entry.shape(), entry.from()))
             .toList();
     Map<String, Safetensors.Integers> exact = new TreeMap<>();
     integers.forEach((name, tensor) -> exact.put(names.apply(name), tensor));
     Map<String, String> texts = new TreeMap<>();
-    metadata.forEach(
-        (key, text) -> {
-          boolean tied = entries.containsKey(text);
-          texts.put(tied ? names.apply(key) : key, tied ? names.apply(text) : text);
-        });
+    metadata.forEach((key, text) -> {
+      boolean tied = entries.containsKey(text);
+      texts.put(tied ? names.apply(key) : key, tied ? names.apply(text) : text);
+    });
     return new Weights(new ParameterLayout(moved), values, exact, texts);
   }
 
@@ -261,18 +257,17 @@ public final class Weights {
 
   private ParameterLayout.Entry entry(String name) {
     return Optional.ofNullable(entries.get(storedName(name)))
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "the weights have no tensor "
-                        + name
-                        + "; their names are "
-                        + Text.excerpt(
-                            layout.entries().stream()
-                                .map(ParameterLayout.Entry::name)
-                                .toList()
-                                .toString(),
-                            1_000)));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "the weights have no tensor "
+                    + name
+                    + "; their names are "
+                    + Text.excerpt(
+                        layout.entries().stream()
+                            .map(ParameterLayout.Entry::name)
+                            .toList()
+                            .toString(),
+                        1_000)));
   }
 
   @Override

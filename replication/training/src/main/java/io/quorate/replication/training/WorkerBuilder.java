@@ -111,10 +111,9 @@ public final class WorkerBuilder<B> {
    */
   public TrainingWorker open() {
     Supplier<Optional<NodeId>> lookup =
-        master.orElseThrow(
-            () ->
-                new IllegalStateException(
-                    "the lookup of the job's leader is missing: call master(...)"));
+        master.orElseThrow(() ->
+            new IllegalStateException(
+                "the lookup of the job's leader is missing: call master(...)"));
     return open(given, 0, new WorkerDriver.Leader(lookup, Optional.empty()));
   }
 

@@ -166,13 +166,12 @@ class DataInputTest {
     assertRefused(utf8(cells), ROWS, "data.csv line 1: more than 1048576 cells");
 
     ExampleFormat<String> recursive =
-        ExampleFormat.lines(
-            line -> {
-              if (line.startsWith("[[")) {
-                throw new StackOverflowError();
-              }
-              return line;
-            });
+        ExampleFormat.lines(line -> {
+          if (line.startsWith("[[")) {
+            throw new StackOverflowError();
+          }
+          return line;
+        });
     assertRefused(utf8("[]\n[[\n"), recursive, "data.csv line 2: ", "StackOverflowError");
   }
 

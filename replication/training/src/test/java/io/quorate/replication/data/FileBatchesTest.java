@@ -315,13 +315,12 @@ class FileBatchesTest {
     for (int thread = 0; thread < 8; thread++) {
       SplittableRandom random = new SplittableRandom(thread);
       all.add(
-          threads.submit(
-              () -> {
-                for (int i = 0; i < 400; i++) {
-                  int at = random.nextInt(expected.size());
-                  assertThat(batches.batch(0, at / 8, at % 8, 8)).isEqualTo(expected.get(at));
-                }
-              }));
+          threads.submit(() -> {
+            for (int i = 0; i < 400; i++) {
+              int at = random.nextInt(expected.size());
+              assertThat(batches.batch(0, at / 8, at % 8, 8)).isEqualTo(expected.get(at));
+            }
+          }));
     }
 
     for (Future<?> one : all) {

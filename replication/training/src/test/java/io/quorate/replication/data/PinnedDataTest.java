@@ -121,12 +121,11 @@ class PinnedDataTest {
             .open();
     List<TrainingWorker> workers =
         sources.stream()
-            .map(
-                source ->
-                    TrainingWorker.builder(node(), JOB, MEAN, source)
-                        .parameters(1)
-                        .master(master.self())
-                        .open())
+            .map(source ->
+                TrainingWorker.builder(node(), JOB, MEAN, source)
+                    .parameters(1)
+                    .master(master.self())
+                    .open())
             .toList();
     String digest = sim.await(job.report(), LIMIT).digest();
     workers.forEach(worker -> sim.await(worker.ended(), LIMIT));

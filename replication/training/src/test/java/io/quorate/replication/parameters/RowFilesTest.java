@@ -213,15 +213,13 @@ class RowFilesTest {
         };
 
     assertThat(other.exportRows(TableRuns.ITEMS, broken))
-        .satisfies(
-            future ->
-                assertThatThrownBy(() -> runs.sim.await(future, LIMIT))
-                    .hasCauseInstanceOf(RefusedException.class)
-                    .hasMessageContaining("call lead or serve"));
-    assertThatThrownBy(
-            () ->
-                runs.sim.await(
-                    runs.master.service().store().exportRows(TableRuns.ITEMS, broken), LIMIT))
+        .satisfies(future ->
+            assertThatThrownBy(() -> runs.sim.await(future, LIMIT))
+                .hasCauseInstanceOf(RefusedException.class)
+                .hasMessageContaining("call lead or serve"));
+    assertThatThrownBy(() ->
+            runs.sim.await(
+                runs.master.service().store().exportRows(TableRuns.ITEMS, broken), LIMIT))
         .hasStackTraceContaining("no room");
   }
 }

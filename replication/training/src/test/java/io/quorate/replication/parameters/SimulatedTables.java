@@ -282,11 +282,10 @@ final class SimulatedTables implements AutoCloseable {
           // Their workers know that the job is over.
           nodes.stream()
               .filter(SimNode::isRunning)
-              .forEach(
-                  node -> {
-                    node.kill();
-                    node.restart();
-                  });
+              .forEach(node -> {
+                node.kill();
+                node.restart();
+              });
         }
       }
     }

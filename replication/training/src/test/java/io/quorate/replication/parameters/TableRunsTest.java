@@ -255,14 +255,13 @@ class TableRunsTest {
       runs.nodes.get(1).restart();
       runs.await();
 
-      assertThatThrownBy(
-              () ->
-                  runs.sim.await(
-                      runs.nodes
-                          .get(1)
-                          .service()
-                          .lookup(TableRuns.ITEMS, new long[1], Duration.ofSeconds(1)),
-                      Duration.ofSeconds(5)))
+      assertThatThrownBy(() ->
+              runs.sim.await(
+                  runs.nodes
+                      .get(1)
+                      .service()
+                      .lookup(TableRuns.ITEMS, new long[1], Duration.ofSeconds(1)),
+                  Duration.ofSeconds(5)))
           .hasMessageContaining("n2 has other options for the tables")
           .hasMessageContaining("slots=32");
     }

@@ -198,10 +198,9 @@ class EarlyEndTest {
 
       assertThatThrownBy(() -> TrainingMaster.builder(env, PLAIN, Optimizer.sgd(1)).open())
           .hasMessageContaining("call initial(...)");
-      assertThatThrownBy(
-              () ->
-                  TrainingWorker.builder(env, PLAIN, SimulatedJob::gradient, SimulatedJob.BATCHES)
-                      .open())
+      assertThatThrownBy(() ->
+              TrainingWorker.builder(env, PLAIN, SimulatedJob::gradient, SimulatedJob.BATCHES)
+                  .open())
           .hasMessageContaining("call master(...)");
     }
   }

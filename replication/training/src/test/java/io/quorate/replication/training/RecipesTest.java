@@ -119,10 +119,9 @@ class RecipesTest {
 
   @Test
   void a_group_without_tensors_is_refused() {
-    assertThatThrownBy(
-            () ->
-                Optimizer.grouped(
-                    LAYOUT, Optimizer.sgd(1), ParameterGroup.frozen("norms", "gamma"::equals)))
+    assertThatThrownBy(() ->
+            Optimizer.grouped(
+                LAYOUT, Optimizer.sgd(1), ParameterGroup.frozen("norms", "gamma"::equals)))
         .hasMessageContaining("norms")
         .hasMessageContaining("[weight, bias]");
   }

@@ -20,32 +20,28 @@ class ReductionConditionsTest {
     CALM((fleet, step) -> {}),
     ONE_SLOW_LINK((fleet, step) -> fleet.sim.network().bandwidth(worker(1), 10_000_000)),
     ONE_BLOCKED_PAIR((fleet, step) -> fleet.sim.network().block(worker(1), worker(2))),
-    FIREWALL(
-        (fleet, step) -> {
-          for (int pair = 0; pair < WORKERS * WORKERS; pair++) {
-            if (pair / WORKERS != pair % WORKERS) {
-              fleet.sim.network().block(worker(pair / WORKERS), worker(pair % WORKERS));
-            }
-          }
-        }),
+    FIREWALL((fleet, step) -> {
+      for (int pair = 0; pair < WORKERS * WORKERS; pair++) {
+        if (pair / WORKERS != pair % WORKERS) {
+          fleet.sim.network().block(worker(pair / WORKERS), worker(pair % WORKERS));
+        }
+      }
+    }),
     REPEATED_PAUSES((fleet, step) -> fleet.workers.get(1).pause(Duration.ofMillis(800))),
-    ROLLING_REPLACEMENT(
-        (fleet, step) -> {
-          fleet.addWorker();
-          fleet.sim.run(Duration.ofMillis(step * 7L));
-          fleet.workers.get(step).service().close();
-        }),
-    CRASH_LOOP(
-        (fleet, step) -> {
-          fleet.sim.run(Duration.ofMillis(step * 7L));
-          fleet.workers.get(1).kill();
-          fleet.workers.get(1).restart();
-        }),
-    BROKEN_CONNECTIONS(
-        (fleet, step) -> {
-          fleet.sim.run(Duration.ofMillis(step * 7L));
-          fleet.sim.network().breakConnections(worker(step % WORKERS), Fleet.MASTER);
-        });
+    ROLLING_REPLACEMENT((fleet, step) -> {
+      fleet.addWorker();
+      fleet.sim.run(Duration.ofMillis(step * 7L));
+      fleet.workers.get(step).service().close();
+    }),
+    CRASH_LOOP((fleet, step) -> {
+      fleet.sim.run(Duration.ofMillis(step * 7L));
+      fleet.workers.get(1).kill();
+      fleet.workers.get(1).restart();
+    }),
+    BROKEN_CONNECTIONS((fleet, step) -> {
+      fleet.sim.run(Duration.ofMillis(step * 7L));
+      fleet.sim.network().breakConnections(worker(step % WORKERS), Fleet.MASTER);
+    });
 
     @SuppressWarnings("ImmutableEnumChecker") // The actions have no state.
     final BiConsumer<Fleet, Integer> action;

@@ -184,12 +184,11 @@ class UsersCodeTest {
     long steps =
         master
             .report()
-            .thenApply(
-                report -> {
-                  TrainingMaster next = master(second, Optimizer.sgd(0.1), TrainingListener.NONE);
-                  worker(second, UsersCodeTest::toOne, () -> Optional.of(MASTER));
-                  return next.report().join().steps();
-                })
+            .thenApply(report -> {
+              TrainingMaster next = master(second, Optimizer.sgd(0.1), TrainingListener.NONE);
+              worker(second, UsersCodeTest::toOne, () -> Optional.of(MASTER));
+              return next.report().join().steps();
+            })
             .get(30, TimeUnit.SECONDS);
 
     assertThat(steps).isEqualTo(40);

@@ -103,36 +103,33 @@ public final class BalancedHttpClient extends HttpClient {
                           judged.completeExceptionally(failed);
                         }
                       })
-                  .exceptionally(
-                      failure -> {
-                        judged.completeExceptionally(failure);
-                        return null;
-                      });
+                  .exceptionally(failure -> {
+                    judged.completeExceptionally(failure);
+                    return null;
+                  });
               return judged;
             });
     CompletableFuture<HttpResponse<T>> answer = new CompletableFuture<>();
-    call.whenComplete(
-        (response, failure) -> {
-          Optional<HttpResponse<T>> kept =
-              responses.end(answer.isDone() ? null : response, answer.isDone() ? null : failure);
-          kept.ifPresentOrElse(
-              winner -> {
-                if (!answer.complete(winner)) {
-                  OpenResponseTracker.discard(() -> release(winner.body()));
-                }
-              },
-              () ->
-                  answer.completeExceptionally(
-                      Objects.requireNonNullElseGet(failure, CancellationException::new)));
-        });
-    answer.whenComplete(
-        (response, failure) -> {
-          if (failure instanceof TimeoutException) {
-            call.completeExceptionally(failure);
-          } else {
-            call.cancel(true);
-          }
-        });
+    call.whenComplete((response, failure) -> {
+      Optional<HttpResponse<T>> kept =
+          responses.end(answer.isDone() ? null : response, answer.isDone() ? null : failure);
+      kept.ifPresentOrElse(
+          winner -> {
+            if (!answer.complete(winner)) {
+              OpenResponseTracker.discard(() -> release(winner.body()));
+            }
+          },
+          () ->
+              answer.completeExceptionally(
+                  Objects.requireNonNullElseGet(failure, CancellationException::new)));
+    });
+    answer.whenComplete((response, failure) -> {
+      if (failure instanceof TimeoutException) {
+        call.completeExceptionally(failure);
+      } else {
+        call.cancel(true);
+      }
+    });
     return answer;
   }
 

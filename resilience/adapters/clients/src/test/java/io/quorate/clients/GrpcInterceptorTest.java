@@ -89,19 +89,18 @@ class GrpcInterceptorTest {
                   ServerServiceDefinition.builder("Ranker")
                       .addMethod(
                           RANK,
-                          ServerCalls.asyncUnaryCall(
-                              (request, answer) -> {
-                                if (status.isOk()) {
-                                  answer.onNext("ranked " + request);
-                                  answer.onCompleted();
-                                } else if (status.getCode() == Status.Code.CANCELLED) {
-                                  ((ServerCallStreamObserver<String>) answer)
-                                      .setOnCancelHandler(() -> cancelled.complete(null));
-                                  received.complete(null);
-                                } else {
-                                  answer.onError(status.asException(trailers));
-                                }
-                              }))
+                          ServerCalls.asyncUnaryCall((request, answer) -> {
+                            if (status.isOk()) {
+                              answer.onNext("ranked " + request);
+                              answer.onCompleted();
+                            } else if (status.getCode() == Status.Code.CANCELLED) {
+                              ((ServerCallStreamObserver<String>) answer)
+                                  .setOnCancelHandler(() -> cancelled.complete(null));
+                              received.complete(null);
+                            } else {
+                              answer.onError(status.asException(trailers));
+                            }
+                          }))
                       .build())
               .build()
               .start());

@@ -112,25 +112,24 @@ class HttpClientsTest {
     BalancingInterceptor balancing = BalancingInterceptor.of(replicas(503, 503), guard);
     RestClient client =
         RestClient.builder()
-            .requestInterceptor(
-                (head, body, next) ->
-                    balancing.intercept(
-                        head,
-                        body,
-                        (moved, bytes) -> {
-                          assertThat(open.getAndIncrement()).isZero();
-                          ClientHttpResponse response = next.execute(moved, bytes);
-                          return (ClientHttpResponse)
-                              Proxy.newProxyInstance(
-                                  getClass().getClassLoader(),
-                                  new Class<?>[] {ClientHttpResponse.class},
-                                  (proxy, method, arguments) -> {
-                                    open.addAndGet(method.getName().equals("close") ? -1 : 0);
-                                    return method.getName().equals("equals")
-                                        ? proxy == arguments[0]
-                                        : method.invoke(response, arguments);
-                                  });
-                        }))
+            .requestInterceptor((head, body, next) ->
+                balancing.intercept(
+                    head,
+                    body,
+                    (moved, bytes) -> {
+                      assertThat(open.getAndIncrement()).isZero();
+                      ClientHttpResponse response = next.execute(moved, bytes);
+                      return (ClientHttpResponse)
+                          Proxy.newProxyInstance(
+                              getClass().getClassLoader(),
+                              new Class<?>[] {ClientHttpResponse.class},
+                              (proxy, method, arguments) -> {
+                                open.addAndGet(method.getName().equals("close") ? -1 : 0);
+                                return method.getName().equals("equals")
+                                    ? proxy == arguments[0]
+                                    : method.invoke(response, arguments);
+                              });
+                    }))
             .build();
 
     assertThatThrownBy(() -> client.get().uri("http://ranker/items").retrieve().body(String.class))

@@ -82,10 +82,9 @@ final class DnsZone {
       answers.add(new DnsRecordCodec.Answer(DnsRecordType.SOA, timeToLive, soa()));
     }
     if (host.equals(name) && (any || type.equals(DnsRecordType.NS))) {
-      nameServers.forEach(
-          server ->
-              answers.add(
-                  new DnsRecordCodec.Answer(DnsRecordType.NS, lastingSeconds(), encoded(server))));
+      nameServers.forEach(server ->
+          answers.add(
+              new DnsRecordCodec.Answer(DnsRecordType.NS, lastingSeconds(), encoded(server))));
     }
     int prefixLength = 0;
     HostAddressSource leads = hosts.get(host);

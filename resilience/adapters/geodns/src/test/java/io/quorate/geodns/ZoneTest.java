@@ -174,10 +174,9 @@ class ZoneTest {
   @Test
   void whatever_becomes_of_the_users_map_there_is_an_answer() {
     List<Nearest> broken = new ArrayList<>();
-    broken.add(
-        client -> {
-          throw new StackOverflowError();
-        });
+    broken.add(client -> {
+      throw new StackOverflowError();
+    });
     broken.add(client -> null);
     broken.add(client -> new Nearest.Ranking(List.of("atlantis"), 0));
     for (Nearest nearest : broken) {

@@ -68,11 +68,10 @@ final class GrpcInferenceRouter {
     ModelReadyRequest request = parser.parse(call, bytes, ModelReadyRequest.newBuilder()).build();
     return service
         .isReady(call, name(request.getName(), request.getVersion()))
-        .exceptionally(
-            failure -> {
-              service.failed(call, false, failure);
-              return false;
-            })
+        .exceptionally(failure -> {
+          service.failed(call, false, failure);
+          return false;
+        })
         .thenApply(ready -> ModelReadyResponse.newBuilder().setReady(ready).build());
   }
 

@@ -98,19 +98,17 @@ final class HealthService {
       CompletableFuture<ServingStatus> status =
           isKnown ? readiness() : CompletableFuture.completedFuture(ServingStatus.SERVICE_UNKNOWN);
       status
-          .thenAccept(
-              now -> {
-                if (now != sent) {
-                  sent = now;
-                  responses.send(response(now).toByteArray());
-                }
-                RealTime.timer().schedule(POLL_NANOS, () -> poll(context, isKnown));
-              })
-          .exceptionally(
-              failure -> {
-                last.completeExceptionally(failure);
-                return null;
-              });
+          .thenAccept(now -> {
+            if (now != sent) {
+              sent = now;
+              responses.send(response(now).toByteArray());
+            }
+            RealTime.timer().schedule(POLL_NANOS, () -> poll(context, isKnown));
+          })
+          .exceptionally(failure -> {
+            last.completeExceptionally(failure);
+            return null;
+          });
     }
   }
 }

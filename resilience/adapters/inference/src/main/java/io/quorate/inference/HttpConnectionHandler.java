@@ -163,14 +163,13 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     enter(State.COMPUTING);
     router
         .answer(current, context.executor())
-        .thenAccept(
-            reply -> {
-              if (context.executor().inEventLoop()) {
-                write(reply);
-              } else if (context.channel().isActive()) {
-                context.executor().execute(() -> write(reply));
-              }
-            });
+        .thenAccept(reply -> {
+          if (context.executor().inEventLoop()) {
+            write(reply);
+          } else if (context.channel().isActive()) {
+            context.executor().execute(() -> write(reply));
+          }
+        });
   }
 
   private void write(InferenceHttpResponse reply) {
@@ -187,18 +186,17 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             && openConnections.getAsInt() > ModelAdmissionLimiter.SHARED_CONNECTIONS;
     context
         .writeAndFlush(response(reply))
-        .addListener(
-            written -> {
-              release();
-              if (isLast || !written.isSuccess()) {
-                context.close();
-                return;
-              }
-              enter(State.IDLE);
-              if (!early.isEmpty()) {
-                context.executor().execute(this::readEarly);
-              }
-            });
+        .addListener(written -> {
+          release();
+          if (isLast || !written.isSuccess()) {
+            context.close();
+            return;
+          }
+          enter(State.IDLE);
+          if (!early.isEmpty()) {
+            context.executor().execute(this::readEarly);
+          }
+        });
   }
 
   private void readEarly() {

@@ -102,10 +102,9 @@ final class HttpInferenceRouter {
     if (path.equals("health/ready")) {
       return service
           .isReady()
-          .thenApply(
-              ready ->
-                  InferenceHttpResponse.of(
-                      ready ? 200 : 503, json -> json.writeBooleanField("ready", ready)));
+          .thenApply(ready ->
+              InferenceHttpResponse.of(
+                  ready ? 200 : 503, json -> json.writeBooleanField("ready", ready)));
     }
     return CompletableFuture.completedFuture(
         path.isEmpty()
@@ -137,11 +136,10 @@ final class HttpInferenceRouter {
     }
     return service
         .describe(exchange.call, name)
-        .thenApply(
-            found ->
-                action.equals("config")
-                    ? JsonMetadataWriter.config(model, found.signature())
-                    : JsonMetadataWriter.metadata(model, found.versions(), found.signature()));
+        .thenApply(found ->
+            action.equals("config")
+                ? JsonMetadataWriter.config(model, found.signature())
+                : JsonMetadataWriter.metadata(model, found.versions(), found.signature()));
   }
 
   private InferenceHttpResponse reportOutcome(InferenceHttpExchange exchange, String model) {
@@ -217,10 +215,8 @@ final class HttpInferenceRouter {
               service
                   .source
                   .versions(model)
-                  .thenCompose(
-                      known ->
-                          models.reload(
-                              model, known.isEmpty() ? "1" : known.get(known.size() - 1)));
+                  .thenCompose(known ->
+                      models.reload(model, known.isEmpty() ? "1" : known.get(known.size() - 1)));
           case "unload" ->
               CompletableFuture.allOf(
                   models.loaded().stream()

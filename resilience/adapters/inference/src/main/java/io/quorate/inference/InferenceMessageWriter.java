@@ -30,24 +30,23 @@ final class InferenceMessageWriter {
   static InferenceHttpBody request(Tensors inputs, boolean isBinary, long timeoutMicros) {
     InferenceMessageWriter writer = new InferenceMessageWriter();
     return writer.withBinary(
-        InferenceJson.object(
-            json -> {
-              json.writeArrayFieldStart("inputs");
-              for (Map.Entry<String, Tensor> input : inputs.byName().entrySet()) {
-                writer.write(json, input.getKey(), input.getValue(), isBinary);
-              }
-              json.writeEndArray();
-              if (isBinary || timeoutMicros > 0) {
-                json.writeObjectFieldStart("parameters");
-                if (timeoutMicros > 0) {
-                  json.writeNumberField("timeout", timeoutMicros);
-                }
-                if (isBinary) {
-                  json.writeBooleanField("binary_data_output", true);
-                }
-                json.writeEndObject();
-              }
-            }));
+        InferenceJson.object(json -> {
+          json.writeArrayFieldStart("inputs");
+          for (Map.Entry<String, Tensor> input : inputs.byName().entrySet()) {
+            writer.write(json, input.getKey(), input.getValue(), isBinary);
+          }
+          json.writeEndArray();
+          if (isBinary || timeoutMicros > 0) {
+            json.writeObjectFieldStart("parameters");
+            if (timeoutMicros > 0) {
+              json.writeNumberField("timeout", timeoutMicros);
+            }
+            if (isBinary) {
+              json.writeBooleanField("binary_data_output", true);
+            }
+            json.writeEndObject();
+          }
+        }));
   }
 
   /** Encodes the outputs that {@code request} asks for. */

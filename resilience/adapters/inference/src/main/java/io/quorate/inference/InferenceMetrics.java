@@ -57,11 +57,10 @@ final class InferenceMetrics implements AutoCloseable {
     metrics.describe(SLOW, "Successful inference requests that took longer than a goal.");
     // The registry asks at each scrape, even if that goes to another port.
     this.included =
-        metrics.include(
-            () -> {
-              removeClosedVersions(KEPT_NANOS);
-              return models.measuredAs("models").samples();
-            });
+        metrics.include(() -> {
+          removeClosedVersions(KEPT_NANOS);
+          return models.measuredAs("models").samples();
+        });
   }
 
   void answered(Target target, long nanos) {

@@ -68,11 +68,10 @@ public final class InferenceServer implements AutoCloseable {
             threads, new DefaultThreadFactory("quorate-inference"), NioIoHandler.newFactory());
     loops
         .terminationFuture()
-        .addListener(
-            done -> {
-              service.metrics.close();
-              ended.complete(null);
-            });
+        .addListener(done -> {
+          service.metrics.close();
+          ended.complete(null);
+        });
     connections = new DefaultChannelGroup(loops.next());
     ChannelFuture bound =
         new ServerBootstrap()
@@ -150,12 +149,11 @@ public final class InferenceServer implements AutoCloseable {
     }
     options
         .tls()
-        .ifPresent(
-            context -> {
-              SSLEngine engine = context.createSSLEngine();
-              engine.setUseClientMode(false);
-              channel.pipeline().addLast(new SslHandler(engine));
-            });
+        .ifPresent(context -> {
+          SSLEngine engine = context.createSSLEngine();
+          engine.setUseClientMode(false);
+          channel.pipeline().addLast(new SslHandler(engine));
+        });
     channel
         .pipeline()
         .addLast(
@@ -204,9 +202,8 @@ public final class InferenceServer implements AutoCloseable {
                 () -> {
                   isClosing = true;
                   listener.close();
-                  connections.forEach(
-                      channel ->
-                          channel.pipeline().fireUserEventTriggered(HttpConnectionHandler.DRAIN));
+                  connections.forEach(channel ->
+                      channel.pipeline().fireUserEventTriggered(HttpConnectionHandler.DRAIN));
                   connections.newCloseFuture().addListener(closed -> shutdown());
                 });
     ended.thenRun(cancel);

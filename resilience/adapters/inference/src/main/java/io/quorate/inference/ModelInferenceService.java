@@ -148,11 +148,10 @@ final class ModelInferenceService<I, O> implements InferenceService {
         name.version().isPresent()
             ? offered(model, name.version().get())
             : source.versionOf(model, call.user).exceptionally(ModelInferenceService::notLoaded);
-    return found.thenApply(
-        version -> {
-          call.target = new Target(model, version);
-          return version;
-        });
+    return found.thenApply(version -> {
+      call.target = new Target(model, version);
+      return version;
+    });
   }
 
   private CompletableFuture<String> offered(String model, String version) {
@@ -161,15 +160,14 @@ final class ModelInferenceService<I, O> implements InferenceService {
     }
     return source
         .versions(model)
-        .thenApply(
-            known -> {
-              throw new StatusException(
-                  404,
-                  known.isEmpty()
-                      ? "this server has no such model or version"
-                      : "version %s of %s is not served here; omit the version, or name one of %s"
-                          .formatted(version, model, known));
-            });
+        .thenApply(known -> {
+          throw new StatusException(
+              404,
+              known.isEmpty()
+                  ? "this server has no such model or version"
+                  : "version %s of %s is not served here; omit the version, or name one of %s"
+                      .formatted(version, model, known));
+        });
   }
 
   @Override
@@ -188,20 +186,19 @@ final class ModelInferenceService<I, O> implements InferenceService {
       throw e;
     }
     return answer(call, name, input, deadline(request.timeoutMicros(), receivedNanos))
-        .thenCompose(
-            answer -> {
-              call.target = new Target(name.model(), answer.version());
-              call.receipt = answer.receipt();
-              Tensors outputs = toOutputs.apply(answer.value());
-              // Encoded elsewhere, so that the model's thread begins its next batch at once.
-              return CompletableFuture.supplyAsync(
-                  () -> {
-                    R response = request.encoder().apply(answer.version(), outputs);
-                    metrics.answered(call.target, RealTime.clock().getAsLong() - receivedNanos);
-                    return response;
-                  },
-                  isLarge(outputs) ? workers : encoding);
-            });
+        .thenCompose(answer -> {
+          call.target = new Target(name.model(), answer.version());
+          call.receipt = answer.receipt();
+          Tensors outputs = toOutputs.apply(answer.value());
+          // Encoded elsewhere, so that the model's thread begins its next batch at once.
+          return CompletableFuture.supplyAsync(
+              () -> {
+                R response = request.encoder().apply(answer.version(), outputs);
+                metrics.answered(call.target, RealTime.clock().getAsLong() - receivedNanos);
+                return response;
+              },
+              isLarge(outputs) ? workers : encoding);
+        });
   }
 
   /** Lets the metrics count a refusal for its model, if the version is known at once. */
@@ -222,15 +219,14 @@ final class ModelInferenceService<I, O> implements InferenceService {
   private CompletableFuture<Answer<O>> answer(
       InferenceCall call, ModelName name, I input, Deadline deadline) {
     return within(deadline, name.model(), call, version(call, name))
-        .thenCompose(
-            version -> {
-              CompletableFuture<Answer<O>> answer =
-                  name.version().isPresent()
-                      ? LoaderModelSource.predict(models, name.model(), version, input, deadline)
-                      : source.answer(name.model(), version, call.user, input, deadline);
-              call.cancelOnRelease(answer);
-              return answer;
-            });
+        .thenCompose(version -> {
+          CompletableFuture<Answer<O>> answer =
+              name.version().isPresent()
+                  ? LoaderModelSource.predict(models, name.model(), version, input, deadline)
+                  : source.answer(name.model(), version, call.user, input, deadline);
+          call.cancelOnRelease(answer);
+          return answer;
+        });
   }
 
   /** Ends the wait for a model's first load at the deadline, or when the client goes away. */

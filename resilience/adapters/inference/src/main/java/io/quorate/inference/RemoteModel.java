@@ -69,17 +69,16 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
             "maxResponseBytes must be 1 to 2^30, was " + maxResponseBytes);
       }
       headers = Map.copyOf(headers);
-      headers.forEach(
-          (name, value) -> {
-            // The HTTP client would refuse the value later, and quote it.
-            if (value.chars().anyMatch(c -> c < ' ' && c != '\t' || c == 0x7f || c > 0xff)) {
-              throw new IllegalArgumentException(
-                  "the value of header "
-                      + name
-                      + " must have no line break, control character"
-                      + " or character above U+00FF; strip a token that comes from a file");
-            }
-          });
+      headers.forEach((name, value) -> {
+        // The HTTP client would refuse the value later, and quote it.
+        if (value.chars().anyMatch(c -> c < ' ' && c != '\t' || c == 0x7f || c > 0xff)) {
+          throw new IllegalArgumentException(
+              "the value of header "
+                  + name
+                  + " must have no line break, control character"
+                  + " or character above U+00FF; strip a token that comes from a file");
+        }
+      });
     }
 
     /** A shared client, binary tensors without compression, a minute, and responses of 64 MiB. */
@@ -249,16 +248,15 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
             nanos,
             this::outputs);
     CompletableFuture<Tensors> answer = new CompletableFuture<>();
-    sent.whenComplete(
-        (outputs, failure) -> {
-          if (failure == null) {
-            answer.complete(outputs);
-          } else if (failure instanceof BadRequestException) {
-            classifyBadRequest(failure.getMessage(), end).thenAccept(answer::completeExceptionally);
-          } else {
-            answer.completeExceptionally(failure);
-          }
-        });
+    sent.whenComplete((outputs, failure) -> {
+      if (failure == null) {
+        answer.complete(outputs);
+      } else if (failure instanceof BadRequestException) {
+        classifyBadRequest(failure.getMessage(), end).thenAccept(answer::completeExceptionally);
+      } else {
+        answer.completeExceptionally(failure);
+      }
+    });
     return new Call<>(answer, () -> sent.cancel(true));
   }
 
@@ -271,11 +269,10 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
             request(path + "/ready").GET(),
             Math.min(READY_PROBE_NANOS, end.remainingNanos() / 2),
             response -> response.statusCode() == 400 && response.body().length == 0)
-        .handle(
-            (isLoading, failure) ->
-                failure == null && isLoading
-                    ? RejectedException.limitExceeded(error)
-                    : new IllegalArgumentException(error));
+        .handle((isLoading, failure) ->
+            failure == null && isLoading
+                ? RejectedException.limitExceeded(error)
+                : new IllegalArgumentException(error));
   }
 
   /**
@@ -323,20 +320,18 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
                       new TimeoutException(
                           this + " did not answer within " + nanos / 1_000_000 + " ms"));
                 });
-    sent.whenComplete(
-        (response, failure) -> {
-          try {
-            if (failure == null) {
-              answer.complete(reading.read(response));
-            } else {
-              answer.completeExceptionally(
-                  withAddress(
-                      failure instanceof CompletionException ? failure.getCause() : failure));
-            }
-          } catch (IOException | TimeoutException | RuntimeException | Error e) {
-            answer.completeExceptionally(e);
-          }
-        });
+    sent.whenComplete((response, failure) -> {
+      try {
+        if (failure == null) {
+          answer.complete(reading.read(response));
+        } else {
+          answer.completeExceptionally(
+              withAddress(failure instanceof CompletionException ? failure.getCause() : failure));
+        }
+      } catch (IOException | TimeoutException | RuntimeException | Error e) {
+        answer.completeExceptionally(e);
+      }
+    });
     return new Call<>(
         answer,
         () -> {
@@ -361,15 +356,14 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
 
     Call(CompletableFuture<V> source, Runnable release) {
       this.source = source;
-      source.whenComplete(
-          (value, failure) -> {
-            release.run();
-            if (failure == null) {
-              complete(value);
-            } else {
-              super.completeExceptionally(failure);
-            }
-          });
+      source.whenComplete((value, failure) -> {
+        release.run();
+        if (failure == null) {
+          complete(value);
+        } else {
+          super.completeExceptionally(failure);
+        }
+      });
     }
 
     @Override

@@ -289,13 +289,12 @@ class InferenceServerTest {
             Verdict.FAILED,
             "broken",
             Verdict.FAILED);
-    verdicts.forEach(
-        (model, verdict) -> {
-          CompletableFuture<Tensors> call = infer(model);
-          assertThat(call.handle((answer, failure) -> String.valueOf(failure)).join())
-              .doesNotContain("secret");
-          assertThat(Verdict.of(call)).as(model).isEqualTo(verdict);
-        });
+    verdicts.forEach((model, verdict) -> {
+      CompletableFuture<Tensors> call = infer(model);
+      assertThat(call.handle((answer, failure) -> String.valueOf(failure)).join())
+          .doesNotContain("secret");
+      assertThat(Verdict.of(call)).as(model).isEqualTo(verdict);
+    });
     CompletableFuture<Tensors> late =
         RemoteModel.of(server.uri(), "slow").infer(ROW, Deadline.after(Duration.ofMillis(200)));
     assertThat(late).failsWithin(MINUTE);

@@ -116,12 +116,11 @@ class MessagesTest {
     for (Tensor.Type type : List.of(Tensor.Type.FP16, Tensor.Type.BF16)) {
       assertThat(
               IntStream.range(0, 1 << 16)
-                  .filter(
-                      bits -> {
-                        float value = HalfFloatConverter.value(type, (short) bits);
-                        return !Float.isNaN(value)
-                            && HalfFloatConverter.bits(type, value) != (short) bits;
-                      }))
+                  .filter(bits -> {
+                    float value = HalfFloatConverter.value(type, (short) bits);
+                    return !Float.isNaN(value)
+                        && HalfFloatConverter.bits(type, value) != (short) bits;
+                  }))
           .isEmpty();
     }
     assertThat(HalfFloatConverter.bits(Tensor.Type.FP16, 0.1)).isEqualTo((short) 0x2E66);

@@ -10,9 +10,8 @@ import org.junit.jupiter.api.Test;
 class RemoteModelSecretsTest {
   @Test
   void a_token_with_a_line_break_is_refused_without_being_quoted() {
-    assertThatThrownBy(
-            () ->
-                RemoteModel.Options.defaults().withHeaders(Map.of("Authorization", "Bearer tea\n")))
+    assertThatThrownBy(() ->
+            RemoteModel.Options.defaults().withHeaders(Map.of("Authorization", "Bearer tea\n")))
         .hasMessageContaining("header Authorization")
         .hasMessageNotContaining("tea");
   }

@@ -42,12 +42,11 @@ final class ClassNameFinder {
   private static List<Object> labelsOf(OnnxNode node) {
     List<Object> labels = new ArrayList<>();
     node.attributes()
-        .forEach(
-            (name, value) -> {
-              if (name.startsWith(ATTRIBUTE_PREFIX) && labels.isEmpty()) {
-                labels.addAll(value.texts().isEmpty() ? value.integers() : value.texts());
-              }
-            });
+        .forEach((name, value) -> {
+          if (name.startsWith(ATTRIBUTE_PREFIX) && labels.isEmpty()) {
+            labels.addAll(value.texts().isEmpty() ? value.integers() : value.texts());
+          }
+        });
     return labels;
   }
 }

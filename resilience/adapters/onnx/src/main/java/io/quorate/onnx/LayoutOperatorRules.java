@@ -153,11 +153,10 @@ final class LayoutOperatorRules {
     Optional<List<Long>> sizes = call.list("split", 1);
     List<Dimension> whole = List.of(data.shape().get(axis));
     return IntStream.range(0, parts)
-        .mapToObj(
-            i ->
-                sizes.isPresent()
-                    ? Dimension.of(sizes.get().get(i))
-                    : Dimension.quotient(whole, List.of(Dimension.of(parts))))
+        .mapToObj(i ->
+            sizes.isPresent()
+                ? Dimension.of(sizes.get().get(i))
+                : Dimension.quotient(whole, List.of(Dimension.of(parts))))
         .map(size -> data.withSize(axis, size))
         .toList();
   }
@@ -174,11 +173,10 @@ final class LayoutOperatorRules {
         .withElements(
             data.elements()
                 .filter(any -> isKnown(indexes))
-                .map(
-                    all ->
-                        indexes.constants().stream()
-                            .map(index -> all.get(Math.floorMod(index, all.size())))
-                            .toList()));
+                .map(all ->
+                    indexes.constants().stream()
+                        .map(index -> all.get(Math.floorMod(index, all.size())))
+                        .toList()));
   }
 
   private static boolean isKnown(SymbolicTensor value) {

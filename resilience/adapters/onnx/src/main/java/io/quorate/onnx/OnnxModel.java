@@ -144,13 +144,12 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     this.hasIndependentRows = obstacle.isEmpty();
     this.widestLayer = outline.widestLayer();
     this.session = new ArenaSession(OrtLibraryLoader.runtime(), session, inputs);
-    obstacle.ifPresent(
-        reason ->
-            log.info(
-                "requests to {} are computed one by one{}: {}",
-                source,
-                hasRows ? ", unless you set " + DECLARATION : "",
-                reason));
+    obstacle.ifPresent(reason ->
+        log.info(
+            "requests to {} are computed one by one{}: {}",
+            source,
+            hasRows ? ", unless you set " + DECLARATION : "",
+            reason));
   }
 
   /**
@@ -451,13 +450,12 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         answers.set(i, computeRows(run, selection, request));
       }
     }
-    groups.forEach(
-        (selection, indexes) -> {
-          List<Tensors> group = indexes.stream().map(requests::get).toList();
-          Iterator<Tensors> computed =
-              RequestJoiner.predict(all -> computeRows(run, selection, all), group).iterator();
-          indexes.forEach(i -> answers.set(i, computed.next()));
-        });
+    groups.forEach((selection, indexes) -> {
+      List<Tensors> group = indexes.stream().map(requests::get).toList();
+      Iterator<Tensors> computed =
+          RequestJoiner.predict(all -> computeRows(run, selection, all), group).iterator();
+      indexes.forEach(i -> answers.set(i, computed.next()));
+    });
     return answers;
   }
 

@@ -179,14 +179,13 @@ public final class OnnxReplica implements AutoCloseable {
   public CompletableFuture<float[]> predict(float[] row, Deadline deadline) {
     CompletableFuture<float[]> computed = batcher.submit(row, deadline);
     CompletableFuture<float[]> answer = new CompletableFuture<>();
-    computed.whenComplete(
-        (values, failure) -> {
-          if (failure == null) {
-            answer.complete(values);
-          } else {
-            answer.completeExceptionally(translated(failure));
-          }
-        });
+    computed.whenComplete((values, failure) -> {
+      if (failure == null) {
+        answer.complete(values);
+      } else {
+        answer.completeExceptionally(translated(failure));
+      }
+    });
     // A cancelled request is not computed.
     answer.whenComplete((values, failure) -> computed.cancel(false));
     return answer;

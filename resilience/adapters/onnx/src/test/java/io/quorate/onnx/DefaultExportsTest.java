@@ -122,15 +122,14 @@ class DefaultExportsTest {
     assertThat(actual.byName().keySet()).isEqualTo(expected.byName().keySet());
     expected
         .byName()
-        .forEach(
-            (name, wanted) -> {
-              assertThat(actual.get(name).shape()).isEqualTo(wanted.shape());
-              if (wanted.values() instanceof float[] floats) {
-                assertThat(actual.get(name).floats()).containsExactly(floats, within(1e-4f));
-              } else {
-                assertThat(actual.get(name).values()).isEqualTo(wanted.values());
-              }
-            });
+        .forEach((name, wanted) -> {
+          assertThat(actual.get(name).shape()).isEqualTo(wanted.shape());
+          if (wanted.values() instanceof float[] floats) {
+            assertThat(actual.get(name).floats()).containsExactly(floats, within(1e-4f));
+          } else {
+            assertThat(actual.get(name).values()).isEqualTo(wanted.values());
+          }
+        });
   }
 
   private static Tensors tensors(String model, String kind) {

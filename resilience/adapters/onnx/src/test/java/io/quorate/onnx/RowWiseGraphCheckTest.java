@@ -77,12 +77,11 @@ class RowWiseGraphCheckTest {
     List.of(nodes.split(";")).forEach(text -> graph.message(1, node(text)));
     graph.message(5, weights("matrix", 4, 4)).message(5, weights("vector", 4));
     graph.message(5, weights("filters", 2, 2, 1)).message(5, weights("scalar"));
-    VECTORS.forEach(
-        (name, values) -> {
-          OnnxProtoBuilder tensor = new OnnxProtoBuilder().text(8, name).number(2, 7);
-          values.forEach(value -> tensor.number(7, value));
-          graph.message(5, tensor.number(1, values.size()));
-        });
+    VECTORS.forEach((name, values) -> {
+      OnnxProtoBuilder tensor = new OnnxProtoBuilder().text(8, name).number(2, 7);
+      values.forEach(value -> tensor.number(7, value));
+      graph.message(5, tensor.number(1, values.size()));
+    });
     OnnxProtoBuilder floats =
         new OnnxProtoBuilder().message(1, new OnnxProtoBuilder().number(1, 1));
     graph.message(11, new OnnxProtoBuilder().text(1, "x").message(2, floats));

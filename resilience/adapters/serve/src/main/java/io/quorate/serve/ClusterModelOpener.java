@@ -47,10 +47,8 @@ final class ClusterModelOpener {
     ReplicaOptions replica =
         node.replica()
             .withScratch(node.scratchParent())
-            .withEnvironment(
-                its ->
-                    node.environment(its.withListen(listen))
-                        .withMetrics(http.metrics().orElseThrow()));
+            .withEnvironment(its ->
+                node.environment(its.withListen(listen)).withMetrics(http.metrics().orElseThrow()));
     ModelRegistry<Tensors, Tensors> registry =
         ModelRegistry.remote(replica, loader, options, check(node.allowsNan));
     return new ServedModels(

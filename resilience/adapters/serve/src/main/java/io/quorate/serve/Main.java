@@ -96,11 +96,10 @@ public final class Main implements Callable<Integer> {
     CompletableFuture<Integer> code = new CompletableFuture<>();
     Runtime.getRuntime()
         .addShutdownHook(
-            new Thread(
-                () -> {
-                  stop.complete(null);
-                  code.join();
-                }));
+            new Thread(() -> {
+              stop.complete(null);
+              code.join();
+            }));
     try {
       code.complete(
           run(

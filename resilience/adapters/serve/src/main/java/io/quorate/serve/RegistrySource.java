@@ -115,10 +115,8 @@ public final class RegistrySource<I, O> implements ModelSource<I, O> {
       String model, String version, String user, I input, Deadline deadline) {
     CompletableFuture<ModelRegistry.Answer<O>> call = registry.answer(model, user, input, deadline);
     CompletableFuture<Answer<O>> answer =
-        call.thenApply(
-                given ->
-                    new Answer<>(
-                        given.version(), given.value(), takesOutcomes ? given.receipt() : ""))
+        call.thenApply(given ->
+                new Answer<>(given.version(), given.value(), takesOutcomes ? given.receipt() : ""))
             .exceptionallyCompose(failure -> CompletableFuture.failedFuture(shown(failure)));
     answer.whenComplete((value, failure) -> call.cancel(false));
     return answer;

@@ -15,10 +15,9 @@ final class TerminalText {
   static String escape(String text) {
     return CONTROL
         .matcher(text)
-        .replaceAll(
-            found ->
-                Matcher.quoteReplacement(
-                    String.format(Locale.ROOT, "\\u%04x", found.group().codePointAt(0))));
+        .replaceAll(found ->
+            Matcher.quoteReplacement(
+                String.format(Locale.ROOT, "\\u%04x", found.group().codePointAt(0))));
   }
 
   /** As {@link #escape}, but keeps the line breaks. */

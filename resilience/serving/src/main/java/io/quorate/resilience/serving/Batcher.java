@@ -187,15 +187,14 @@ public final class Batcher<I, O> implements AutoCloseable {
         remainingNanos < Long.MAX_VALUE
             ? timer.schedule(remainingNanos, () -> expire(request))
             : () -> {};
-    request.answer.whenComplete(
-        (value, failure) -> {
-          cancel.run();
-          // A request that has expired or was cancelled makes room at once, however slow the model
-          // is.
-          if (!request.isComputed && queue.lose(request) && !closed) {
-            dropped.increment();
-          }
-        });
+    request.answer.whenComplete((value, failure) -> {
+      cancel.run();
+      // A request that has expired or was cancelled makes room at once, however slow the model
+      // is.
+      if (!request.isComputed && queue.lose(request) && !closed) {
+        dropped.increment();
+      }
+    });
     if (closed) {
       request.answer.completeExceptionally(refusal());
     }

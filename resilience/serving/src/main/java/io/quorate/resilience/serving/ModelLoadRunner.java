@@ -71,17 +71,15 @@ final class ModelLoadRunner<I, O> {
   CompletableFuture<Void> turn(ModelSlot<I, O> slot) {
     CompletableFuture<Void> turn = new CompletableFuture<>();
     uncounted
-        .callAsync(
-            attempt -> {
-              turn.complete(null);
-              return slot.ready.handle((batcher, failure) -> slot);
-            })
-        .whenComplete(
-            (done, refusal) -> {
-              if (refusal != null) {
-                turn.completeExceptionally(refusal);
-              }
-            });
+        .callAsync(attempt -> {
+          turn.complete(null);
+          return slot.ready.handle((batcher, failure) -> slot);
+        })
+        .whenComplete((done, refusal) -> {
+          if (refusal != null) {
+            turn.completeExceptionally(refusal);
+          }
+        });
     return turn;
   }
 

@@ -139,23 +139,20 @@ public final class ModelServer<I, O> implements AutoCloseable {
     Runnable cancelTimer =
         remainingNanos < Long.MAX_VALUE ? timer.schedule(remainingNanos, expire) : () -> {};
     Runnable withdraw =
-        slot.whenReady(
-            () -> {
-              cancelTimer.run();
-              slot.ready.whenComplete(
-                  (batcher, failure) -> {
-                    if (failure != null) {
-                      answer.completeExceptionally(notLoaded(slot, unwrapped(failure)));
-                    } else if (!answer.isDone()) {
-                      forward(batcher.submit(input, deadline), answer, () -> {});
-                    }
-                  });
-            });
-    answer.whenComplete(
-        (value, failure) -> {
+        slot.whenReady(() -> {
           cancelTimer.run();
-          withdraw.run();
+          slot.ready.whenComplete((batcher, failure) -> {
+            if (failure != null) {
+              answer.completeExceptionally(notLoaded(slot, unwrapped(failure)));
+            } else if (!answer.isDone()) {
+              forward(batcher.submit(input, deadline), answer, () -> {});
+            }
+          });
         });
+    answer.whenComplete((value, failure) -> {
+      cancelTimer.run();
+      withdraw.run();
+    });
     return answer;
   }
 
@@ -166,15 +163,14 @@ public final class ModelServer<I, O> implements AutoCloseable {
   private static <O> void forward(
       CompletableFuture<O> request, CompletableFuture<O> answer, Runnable first) {
     answer.whenComplete((value, failure) -> request.cancel(false));
-    request.whenComplete(
-        (value, failure) -> {
-          first.run();
-          if (failure == null) {
-            answer.complete(value);
-          } else {
-            answer.completeExceptionally(failure);
-          }
-        });
+    request.whenComplete((value, failure) -> {
+      first.run();
+      if (failure == null) {
+        answer.complete(value);
+      } else {
+        answer.completeExceptionally(failure);
+      }
+    });
   }
 
   private static Throwable notLoaded(ModelSlot<?, ?> slot, Throwable reason) {
@@ -219,11 +215,10 @@ public final class ModelServer<I, O> implements AutoCloseable {
   CompletableFuture<Void> loadFiles(Key key, String fingerprint) {
     models.forgetFailure(key);
     return whenLoaded(models.prepare(key), model -> key)
-        .thenCompose(
-            loaded ->
-                models.hasLoaded(key, fingerprint)
-                    ? CompletableFuture.completedFuture(null)
-                    : replace(key));
+        .thenCompose(loaded ->
+            models.hasLoaded(key, fingerprint)
+                ? CompletableFuture.completedFuture(null)
+                : replace(key));
   }
 
   CompletableFuture<Void> replace(Key key) {
@@ -306,15 +301,14 @@ public final class ModelServer<I, O> implements AutoCloseable {
     CompletableFuture<V> loaded = new CompletableFuture<>();
     slot.ready
         .thenApply(batcher -> read.apply(slot.model))
-        .whenComplete(
-            (value, failure) -> {
-              models.release(slot);
-              if (failure == null) {
-                loaded.complete(value);
-              } else {
-                loaded.completeExceptionally(unwrapped(failure));
-              }
-            });
+        .whenComplete((value, failure) -> {
+          models.release(slot);
+          if (failure == null) {
+            loaded.complete(value);
+          } else {
+            loaded.completeExceptionally(unwrapped(failure));
+          }
+        });
     return loaded;
   }
 

@@ -111,10 +111,9 @@ final class ModelTable<I, O> {
 
   /** Removes the memory of a failed load if it concerned other files than {@code fingerprint}. */
   void forgetFailure(Key key, String fingerprint) {
-    locked(
-        () ->
-            failures.computeIfPresent(
-                key, (same, slot) -> slot.fingerprint.equals(fingerprint) ? slot : null));
+    locked(() ->
+        failures.computeIfPresent(
+            key, (same, slot) -> slot.fingerprint.equals(fingerprint) ? slot : null));
   }
 
   private <V> V locked(Supplier<V> code) {
@@ -146,14 +145,10 @@ final class ModelTable<I, O> {
 
   /** The versions that the application has asked for, of models without any loaded version. */
   List<Key> missing() {
-    return locked(
-        () -> {
-          Set<String> loaded = loadedByName().keySet();
-          return required()
-              .map(slot -> slot.key)
-              .filter(key -> !loaded.contains(key.name()))
-              .toList();
-        });
+    return locked(() -> {
+      Set<String> loaded = loadedByName().keySet();
+      return required().map(slot -> slot.key).filter(key -> !loaded.contains(key.name())).toList();
+    });
   }
 
   private Stream<ModelSlot<I, O>> required() {
@@ -163,11 +158,10 @@ final class ModelTable<I, O> {
 
   /** Counts a request for a version that is being loaded. */
   void countUse(Key key) {
-    locked(
-        () -> {
-          uses.getOrDefault(key, new ModelPopularity()).add(clock.getAsLong());
-          return key;
-        });
+    locked(() -> {
+      uses.getOrDefault(key, new ModelPopularity()).add(clock.getAsLong());
+      return key;
+    });
   }
 
   /** As {@link #use}, for a new version that may close idle models but does not delay readiness. */
@@ -316,12 +310,11 @@ final class ModelTable<I, O> {
             .thenCompose(bytes -> bytes > 0 ? claim(slot, bytes) : loads.turn(slot))
             .thenApplyAsync(room -> open(slot), executor)
             .thenCompose(model -> begin(slot, model))
-            .whenComplete(
-                (done, failure) -> {
-                  if (failure != null) {
-                    fail(slot, ModelServer.unwrapped(failure));
-                  }
-                });
+            .whenComplete((done, failure) -> {
+              if (failure != null) {
+                fail(slot, ModelServer.unwrapped(failure));
+              }
+            });
     loading.add(load);
     load.whenComplete((done, failure) -> loading.remove(load));
     start.complete(null);
@@ -386,12 +379,11 @@ final class ModelTable<I, O> {
                 grant(); // The model is idle already if all its requests have expired.
               }
             })
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                ModelLoadRunner.close(model);
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null) {
+            ModelLoadRunner.close(model);
+          }
+        });
   }
 
   private long bytes(ModelSlot<I, O> slot, Model<I, O> model) {
@@ -602,11 +594,10 @@ final class ModelTable<I, O> {
   }
 
   CompletableFuture<Void> ready() {
-    return locked(
-        () ->
-            closed
-                ? CompletableFuture.<Void>failedFuture(closedServer())
-                : all(required().map(slot -> slot.ready)));
+    return locked(() ->
+        closed
+            ? CompletableFuture.<Void>failedFuture(closedServer())
+            : all(required().map(slot -> slot.ready)));
   }
 
   CompletableFuture<Void> ended() {

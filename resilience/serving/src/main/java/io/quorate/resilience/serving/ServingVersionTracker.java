@@ -72,15 +72,14 @@ final class ServingVersionTracker<I, O> {
   private void sweep() {
     Map<String, List<ModelSlot<I, O>>> loaded = table.loadedByName();
     states.values().removeIf(state -> state.isIdle() && !state.isIn(loaded.get(state.name)));
-    loaded.forEach(
-        (name, slots) -> {
-          State state = states.computeIfAbsent(name, State::new);
-          if (state.isIdle()) {
-            state.then(
-                () -> state.renew(slots).thenCompose(done -> state.upgrade()),
-                new CompletableFuture<>());
-          }
-        });
+    loaded.forEach((name, slots) -> {
+      State state = states.computeIfAbsent(name, State::new);
+      if (state.isIdle()) {
+        state.then(
+            () -> state.renew(slots).thenCompose(done -> state.upgrade()),
+            new CompletableFuture<>());
+      }
+    });
     planSweep();
   }
 
@@ -118,19 +117,17 @@ final class ServingVersionTracker<I, O> {
   /** Returns whether any of the loader's models can be loaded; true if the loader lists none. */
   CompletableFuture<Boolean> loadsAny() {
     return CompletableFuture.supplyAsync(() -> ask(loader::names), timer.executor())
-        .thenCompose(
-            names -> {
-              CompletableFuture<Boolean> any = CompletableFuture.completedFuture(names.isEmpty());
-              for (String name : names) {
-                any =
-                    any.thenCompose(
-                        found ->
-                            found
-                                ? CompletableFuture.completedFuture(true)
-                                : serving(name).handle((version, failure) -> failure == null));
-              }
-              return any;
-            });
+        .thenCompose(names -> {
+          CompletableFuture<Boolean> any = CompletableFuture.completedFuture(names.isEmpty());
+          for (String name : names) {
+            any =
+                any.thenCompose(found ->
+                    found
+                        ? CompletableFuture.completedFuture(true)
+                        : serving(name).handle((version, failure) -> failure == null));
+          }
+          return any;
+        });
   }
 
   private static CompletableFuture<Void> done() {
@@ -182,14 +179,13 @@ final class ServingVersionTracker<I, O> {
       lastStep
           .getAndSet(ended)
           .thenCompose(earlier -> step.get())
-          .whenComplete(
-              (none, failure) -> {
-                if (failure != null && !isUnreadable) {
-                  log.warn("versions not read, loaded ones keep serving name={}", name, failure);
-                }
-                isUnreadable = failure != null;
-                ended.complete(null);
-              });
+          .whenComplete((none, failure) -> {
+            if (failure != null && !isUnreadable) {
+              log.warn("versions not read, loaded ones keep serving name={}", name, failure);
+            }
+            isUnreadable = failure != null;
+            ended.complete(null);
+          });
     }
 
     /** The loader's versions, the preferred one last. */
@@ -206,17 +202,16 @@ final class ServingVersionTracker<I, O> {
     CompletableFuture<Void> begin(CompletableFuture<String> first) {
       return done()
           .thenCompose(now -> first(candidates()))
-          .handle(
-              (version, failure) -> {
-                if (failure == null) {
-                  log.info("model is serving name={} version={}", name, version);
-                  first.complete(version);
-                } else {
-                  states.remove(name, this);
-                  first.completeExceptionally(ModelServer.unwrapped(failure));
-                }
-                return null;
-              });
+          .handle((version, failure) -> {
+            if (failure == null) {
+              log.info("model is serving name={} version={}", name, version);
+              first.complete(version);
+            } else {
+              states.remove(name, this);
+              first.completeExceptionally(ModelServer.unwrapped(failure));
+            }
+            return null;
+          });
     }
 
     /** A version that the application has loaded serves at once, until a later one is ready. */
@@ -256,13 +251,12 @@ final class ServingVersionTracker<I, O> {
         } else if (!version.equals(version()) || ask(() -> loader.versions(name)).isEmpty()) {
           table
               .unload(slot.key)
-              .whenComplete(
-                  (none, failure) ->
-                      log.info(
-                          "model closed, its files are gone name={} version={}",
-                          name,
-                          version,
-                          failure));
+              .whenComplete((none, failure) ->
+                  log.info(
+                      "model closed, its files are gone name={} version={}",
+                      name,
+                      version,
+                      failure));
         }
       }
       return CompletableFuture.allOf(loads.toArray(CompletableFuture<?>[]::new));
@@ -281,19 +275,15 @@ final class ServingVersionTracker<I, O> {
       Key key = new Key(name, versions.get(last));
       String files = fingerprint(key.version());
       return attempt(key.version(), files, () -> server.loadFiles(key, files))
-          .thenCompose(
-              isLoaded -> {
-                if (!isLoaded) {
-                  return upgrade(versions.subList(0, last));
-                }
-                log.info(
-                    "model is serving name={} version={} former={}",
-                    name,
-                    key.version(),
-                    version());
-                serving.set(CompletableFuture.completedFuture(key.version()));
-                return done();
-              });
+          .thenCompose(isLoaded -> {
+            if (!isLoaded) {
+              return upgrade(versions.subList(0, last));
+            }
+            log.info(
+                "model is serving name={} version={} former={}", name, key.version(), version());
+            serving.set(CompletableFuture.completedFuture(key.version()));
+            return done();
+          });
     }
 
     /** Loads, unless the same files have failed lately. The table logs a failure. */

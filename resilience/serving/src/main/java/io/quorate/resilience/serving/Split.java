@@ -408,16 +408,10 @@ public final class Split {
         new StringBuilder("split " + number + ": " + main + " " + percentOf(main) + " %");
     trials
         .keySet()
-        .forEach(
-            version ->
-                text.append(", ")
-                    .append(version)
-                    .append(' ')
-                    .append(percentOf(version))
-                    .append(" %"));
-    shadows.forEach(
-        (version, share) ->
-            text.append(", copies to ").append(version).append(' ').append(share).append(" %"));
+        .forEach(version ->
+            text.append(", ").append(version).append(' ').append(percentOf(version)).append(" %"));
+    shadows.forEach((version, share) ->
+        text.append(", copies to ").append(version).append(' ').append(share).append(" %"));
     return rolledBack.isEmpty()
         ? text.toString()
         : text.append(", rolled back ").append(rolledBack).toString();

@@ -285,22 +285,21 @@ public final class SplitRouter {
               && !(ModelServer.unwrapped(failure) instanceof RejectedException.DeadlineExceeded);
       Verdict blame = ofTrial == Verdict.REFUSED ? ofTrial : Verdict.FAILED;
       boolean hasOtherCalls = split.percentOf(split.main()) > 0;
-      record(
-          now -> {
-            if (!hasOtherCalls && hadTime) {
-              canaries.addMain(split.main(), ofMain, now - beganNanos);
-            }
-            if (trial.isEmpty()) {
-              return;
-            }
-            if (ofMain == Verdict.ANSWERED || !hadTime && ofTrial.isAgainstTarget()) {
-              canaries.end(trial.get(), blame, now);
-            } else if (ofMain.isAgainstTarget() && ofTrial.isAgainstTarget()) {
-              canaries.failedAtBoth(trial.get(), blame, user, now);
-            } else {
-              canaries.end(trial.get(), Verdict.INVALID, now);
-            }
-          });
+      record(now -> {
+        if (!hasOtherCalls && hadTime) {
+          canaries.addMain(split.main(), ofMain, now - beganNanos);
+        }
+        if (trial.isEmpty()) {
+          return;
+        }
+        if (ofMain == Verdict.ANSWERED || !hadTime && ofTrial.isAgainstTarget()) {
+          canaries.end(trial.get(), blame, now);
+        } else if (ofMain.isAgainstTarget() && ofTrial.isAgainstTarget()) {
+          canaries.failedAtBoth(trial.get(), blame, user, now);
+        } else {
+          canaries.end(trial.get(), Verdict.INVALID, now);
+        }
+      });
       deliver(value, failure);
     }
 
@@ -395,17 +394,15 @@ public final class SplitRouter {
       return;
     }
     try {
-      executor.execute(
-          () ->
-              begin(version, call)
-                  .whenComplete(
-                      (shadowAnswer, failure) -> {
-                        shadows.release(place, Outcome.IGNORED, clock.getAsLong());
-                        tell(() -> listener.onShadow(version, answer, shadowAnswer, failure));
-                        if (shadowAnswer != answer) {
-                          DiscardedResultCloser.close(shadowAnswer);
-                        }
-                      }));
+      executor.execute(() ->
+          begin(version, call)
+              .whenComplete((shadowAnswer, failure) -> {
+                shadows.release(place, Outcome.IGNORED, clock.getAsLong());
+                tell(() -> listener.onShadow(version, answer, shadowAnswer, failure));
+                if (shadowAnswer != answer) {
+                  DiscardedResultCloser.close(shadowAnswer);
+                }
+              }));
     } catch (RuntimeException e) {
       shadows.release(place, Outcome.IGNORED, clock.getAsLong());
       droppedCopies.increment();

@@ -106,11 +106,10 @@ class BatchGainTest {
   void a_new_model_does_not_inherit_the_loss_of_the_former_one() {
     millisOfRows = rows -> rows == 1 ? 100 : 150 * rows;
     millisOfRequest(i -> 1);
-    batcher.replace(
-        inputs -> {
-          time.pass(2 * ManualTime.MILLI);
-          return inputs;
-        });
+    batcher.replace(inputs -> {
+      time.pass(2 * ManualTime.MILLI);
+      return inputs;
+    });
 
     assertThat(millisOfRequest(i -> 1)).isLessThan(0.1);
   }

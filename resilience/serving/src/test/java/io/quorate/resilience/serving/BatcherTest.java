@@ -473,12 +473,11 @@ class BatcherTest {
     CompletableFuture<Boolean> isOtherAnswered =
         answers
             .get(0)
-            .thenApply(
-                first -> {
-                  time.pass(5 * ManualTime.MILLI);
-                  time.run();
-                  return answers.get(1).isDone();
-                });
+            .thenApply(first -> {
+              time.pass(5 * ManualTime.MILLI);
+              time.run();
+              return answers.get(1).isDone();
+            });
     time.run();
 
     assertThat(isOtherAnswered).isCompletedWithValue(true);

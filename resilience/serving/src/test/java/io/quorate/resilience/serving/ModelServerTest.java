@@ -465,12 +465,11 @@ class ModelServerTest {
     CompletableFuture<String> second =
         server
             .predict("big", "1", "x", Deadline.none())
-            .thenApply(
-                first -> {
-                  other = server.predict("new", "1", "x", Deadline.none());
-                  time.run();
-                  return other.getNow("not answered");
-                });
+            .thenApply(first -> {
+              other = server.predict("new", "1", "x", Deadline.none());
+              time.run();
+              return other.getNow("not answered");
+            });
     time.run();
 
     assertThat(second).isCompletedWithValue("new 1");

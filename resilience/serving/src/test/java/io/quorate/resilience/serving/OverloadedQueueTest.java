@@ -62,11 +62,10 @@ class OverloadedQueueTest {
       Deadline deadline = Deadline.afterNanos((long) ((areDistant ? timeout : 60) * 1e9), time);
       CompletableFuture<Integer> answer = batcher.submit(submitted++, deadline);
       after(timeout, () -> answer.cancel(false));
-      return answer.handle(
-          (value, failure) -> {
-            double took = time.seconds() - began + (areDistant ? 0.08 : 0);
-            return (failure == null && took <= timeout ? answeredAt : failedAt).add(began);
-          });
+      return answer.handle((value, failure) -> {
+        double took = time.seconds() - began + (areDistant ? 0.08 : 0);
+        return (failure == null && took <= timeout ? answeredAt : failedAt).add(began);
+      });
     }
 
     Callers offer(double rate, double until) {
@@ -223,12 +222,11 @@ class OverloadedQueueTest {
     int firstOfNext = submitted;
     List<Integer> byNext = new ArrayList<>();
     CompletableFuture<Void> replaced =
-        batcher.replace(
-            inputs -> {
-              byNext.addAll(inputs);
-              time.pass(inputs.size() * rowSeconds);
-              return inputs;
-            });
+        batcher.replace(inputs -> {
+          byNext.addAll(inputs);
+          time.pass(inputs.size() * rowSeconds);
+          return inputs;
+        });
     time.pass(1.1);
     assertThat(replaced).isCompleted();
     time.pass(10);

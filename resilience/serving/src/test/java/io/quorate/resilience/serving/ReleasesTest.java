@@ -67,13 +67,12 @@ class ReleasesTest {
               .time(time, time)
               .seed(seed)
               .deadline(Duration.ofSeconds(1))
-              .classify(
-                  (result, error) ->
-                      error == INVALID
-                          ? Outcome.IGNORED
-                          : result instanceof Integer status && status == 500
-                              ? Outcome.FAILURE
-                              : Outcome.Classifier.standard().of(result, error))
+              .classify((result, error) ->
+                  error == INVALID
+                      ? Outcome.IGNORED
+                      : result instanceof Integer status && status == 500
+                          ? Outcome.FAILURE
+                          : Outcome.Classifier.standard().of(result, error))
               .build();
       for (String target : Stream.concat(targets.stream(), Stream.of("all")).toList()) {
         downUntil.put(target, 0.0);
@@ -153,10 +152,9 @@ class ReleasesTest {
           router.call(
               "user" + service.random.nextInt(100_000),
               version ->
-                  service.guard.callAsync(
-                      attempt ->
-                          service.call(
-                              version, version.equals("v8") ? defect : Defect.NONE, isInvalid)));
+                  service.guard.callAsync(attempt ->
+                      service.call(
+                          version, version.equals("v8") ? defect : Defect.NONE, isInvalid)));
         });
     while (time.seconds() < seconds && router.split().rolledBack().isEmpty()) {
       time.pass(1);
@@ -297,17 +295,16 @@ class ReleasesTest {
           100,
           new Random(1),
           () ->
-              guard.callAsync(
-                  attempt -> {
-                    CompletableFuture<Object> call =
-                        router.call(
-                            "",
-                            version ->
-                                version.equals("v8")
-                                    ? new CompletableFuture<>()
-                                    : time.answer(0.01, 200));
-                    return isDerived ? call.thenApply(Function.identity()) : call;
-                  }));
+              guard.callAsync(attempt -> {
+                CompletableFuture<Object> call =
+                    router.call(
+                        "",
+                        version ->
+                            version.equals("v8")
+                                ? new CompletableFuture<>()
+                                : time.answer(0.01, 200));
+                return isDerived ? call.thenApply(Function.identity()) : call;
+              }));
       time.pass(isDerived ? 20 : 12);
       assertThat(router.split().rolledBack()).containsExactly("v8");
     }

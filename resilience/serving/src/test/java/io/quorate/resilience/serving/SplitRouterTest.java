@@ -135,10 +135,9 @@ class SplitRouterTest {
   @Test
   void a_proposal_that_fails_affects_no_call() {
     SplitRouter router = router(Split.all("v7").with("v8", 50));
-    router.onWorse(
-        without -> {
-          throw new IllegalStateException("the store is down");
-        });
+    router.onWorse(without -> {
+      throw new IllegalStateException("the store is down");
+    });
 
     for (int i = 0; i < 500; i++) {
       CompletableFuture<String> answer =
@@ -226,10 +225,8 @@ class SplitRouterTest {
     }
     assertThat(copies.get()).isEqualTo(16);
     assertThat(router.measuredAs("ranker").figures())
-        .anyMatch(
-            f ->
-                f.name().equals("resilience.split.shadows.dropped")
-                    && f.value().getAsDouble() == 84);
+        .anyMatch(f ->
+            f.name().equals("resilience.split.shadows.dropped") && f.value().getAsDouble() == 84);
   }
 
   @Test

@@ -172,13 +172,12 @@ public final class DivergenceRepair {
       request.respond(OutcomeRequestClient.encode(snapshots.latestId().orElseThrow()));
       return;
     }
-    snapshots.take(
-        failure ->
-            snapshots
-                .latestId()
-                .filter(id -> id.index() >= minIndex)
-                .ifPresentOrElse(
-                    id -> request.respond(OutcomeRequestClient.encode(id)),
-                    () -> request.refuse("no snapshot was taken; see the log of " + state.self())));
+    snapshots.take(failure ->
+        snapshots
+            .latestId()
+            .filter(id -> id.index() >= minIndex)
+            .ifPresentOrElse(
+                id -> request.respond(OutcomeRequestClient.encode(id)),
+                () -> request.refuse("no snapshot was taken; see the log of " + state.self())));
   }
 }

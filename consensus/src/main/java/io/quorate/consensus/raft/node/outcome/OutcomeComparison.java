@@ -86,11 +86,10 @@ public final class OutcomeComparison {
     if (!hurried.getAndSet(true)) {
       state
           .scope()
-          .execute(
-              () -> {
-                hurried.set(false);
-                proceed();
-              });
+          .execute(() -> {
+            hurried.set(false);
+            proceed();
+          });
     }
   }
 
@@ -192,11 +191,10 @@ public final class OutcomeComparison {
             public void serve() {
               state
                   .scope()
-                  .execute(
-                      () -> {
-                        waiting--;
-                        whenApplied(request, index, answer);
-                      });
+                  .execute(() -> {
+                    waiting--;
+                    whenApplied(request, index, answer);
+                  });
             }
 
             @Override
@@ -302,13 +300,12 @@ public final class OutcomeComparison {
       // A snapshot of an earlier release has no checksum, so only later commands are compared.
       gate.history()
           .between(Math.max(own.knownFrom(), theirs.knownFrom()), own.index())
-          .ifPresent(
-              recent -> {
-                tally.vote(voter, answer.recentSum() - recent);
-                if (answer.recentSum() == recent && answer.confirmed()) {
-                  agreeing.add(theirs);
-                }
-              });
+          .ifPresent(recent -> {
+            tally.vote(voter, answer.recentSum() - recent);
+            if (answer.recentSum() == recent && answer.confirmed()) {
+              agreeing.add(theirs);
+            }
+          });
     }
 
     private void overdue() {

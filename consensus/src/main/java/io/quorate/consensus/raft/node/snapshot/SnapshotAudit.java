@@ -58,20 +58,19 @@ final class SnapshotAudit {
     checked = stored.id();
     checkedNanos = scope.nowNanos();
     damage = "";
-    blocking.execute(
-        () -> {
-          try {
-            files.verify(stored);
-            parts.check(stored.parts());
-          } catch (StorageException e) {
-            if (e.problem() == Problem.DAMAGED || e.problem() == Problem.MISSING) {
-              // Has no effect if a newer snapshot has replaced this one.
-              scope.execute(() -> damaged(stored.id(), e));
-            } else {
-              log.debug("snapshot not checked group={}", group, e);
-            }
-          }
-        });
+    blocking.execute(() -> {
+      try {
+        files.verify(stored);
+        parts.check(stored.parts());
+      } catch (StorageException e) {
+        if (e.problem() == Problem.DAMAGED || e.problem() == Problem.MISSING) {
+          // Has no effect if a newer snapshot has replaced this one.
+          scope.execute(() -> damaged(stored.id(), e));
+        } else {
+          log.debug("snapshot not checked group={}", group, e);
+        }
+      }
+    });
   }
 
   private void damaged(SnapshotId id, StorageException cause) {

@@ -116,12 +116,11 @@ public final class SnapshotCoordinator<C, R> {
           if (newest.isPresent()) {
             restoreNow(newest.get());
           }
-          scope.execute(
-              () -> {
-                latest = newest.orElse(null);
-                node.compaction().appended(0);
-                then.accept(newest);
-              });
+          scope.execute(() -> {
+            latest = newest.orElse(null);
+            node.compaction().appended(0);
+            then.accept(newest);
+          });
         });
   }
 
@@ -247,16 +246,15 @@ public final class SnapshotCoordinator<C, R> {
   /** Replaces the state. Later entries and reads wait until that is done. */
   public void restore(Effect.Restore effect) {
     SnapshotFiles.Stored stored = latest;
-    applier.pause(
-        () ->
-            blocking(
-                "cannot restore a snapshot",
-                () -> {
-                  restoreNow(stored);
-                  files.deleteBefore(stored.id());
-                  files.deleteHalfCopies();
-                  applier.resume();
-                }));
+    applier.pause(() ->
+        blocking(
+            "cannot restore a snapshot",
+            () -> {
+              restoreNow(stored);
+              files.deleteBefore(stored.id());
+              files.deleteHalfCopies();
+              applier.resume();
+            }));
     journal.drop(effect.mark().index());
   }
 
@@ -302,17 +300,16 @@ public final class SnapshotCoordinator<C, R> {
       return;
     }
     SnapshotMark mark = state.log().markAt(capture.index(), capture.timeMillis());
-    blocking.execute(
-        () -> {
-          try {
-            SnapshotFiles.Stored stored = files.write(mark, capture.sessions(), capture.frozen());
-            scope.execute(() -> taken(stored, capture.frozen(), done));
-          } catch (Throwable e) {
-            // Whether the disk or the state machine has failed, the log is intact and no data is
-            // lost. The next attempt follows when the log has grown.
-            scope.execute(() -> notTaken(e, done));
-          }
-        });
+    blocking.execute(() -> {
+      try {
+        SnapshotFiles.Stored stored = files.write(mark, capture.sessions(), capture.frozen());
+        scope.execute(() -> taken(stored, capture.frozen(), done));
+      } catch (Throwable e) {
+        // Whether the disk or the state machine has failed, the log is intact and no data is
+        // lost. The next attempt follows when the log has grown.
+        scope.execute(() -> notTaken(e, done));
+      }
+    });
   }
 
   private void taken(
@@ -406,13 +403,12 @@ public final class SnapshotCoordinator<C, R> {
 
   /** Runs {@code work} where it may block; a failure stops the group. */
   private void blocking(String failure, Work work) {
-    blocking.execute(
-        () -> {
-          try {
-            work.run();
-          } catch (IOException | RuntimeException e) {
-            scope.execute(() -> state.fail(failure, e));
-          }
-        });
+    blocking.execute(() -> {
+      try {
+        work.run();
+      } catch (IOException | RuntimeException e) {
+        scope.execute(() -> state.fail(failure, e));
+      }
+    });
   }
 }

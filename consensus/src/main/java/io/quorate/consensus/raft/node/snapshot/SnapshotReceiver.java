@@ -141,13 +141,12 @@ final class SnapshotReceiver {
       own.received(snapshot.parts());
     }
     return parts.missing(snapshot.parts()).stream()
-        .map(
-            file ->
-                new SnapshotDownload.Part(
-                    file.name(),
-                    parts.copied(file),
-                    file.bytes(),
-                    (offset, bytes) -> parts.append(file, offset, bytes)))
+        .map(file ->
+            new SnapshotDownload.Part(
+                file.name(),
+                parts.copied(file),
+                file.bytes(),
+                (offset, bytes) -> parts.append(file, offset, bytes)))
         .toList();
   }
 

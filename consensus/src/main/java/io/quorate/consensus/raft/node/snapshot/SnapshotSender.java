@@ -60,20 +60,19 @@ public final class SnapshotSender {
       push.pulled(request.from());
       continues(request.from());
     }
-    blocking.execute(
-        () -> {
-          try {
-            Optional<byte[]> chunk =
-                RunFile.isName(name)
-                    ? parts.chunk(name, offset, maxBytes)
-                    : files.chunk(name, offset, maxBytes);
-            ByteWriter answer = new ByteWriter(1 + maxBytes).bool(chunk.isPresent());
-            chunk.ifPresent(answer::bytes);
-            request.respond(answer.finish());
-          } catch (RuntimeException e) {
-            request.refuse(e.toString());
-          }
-        });
+    blocking.execute(() -> {
+      try {
+        Optional<byte[]> chunk =
+            RunFile.isName(name)
+                ? parts.chunk(name, offset, maxBytes)
+                : files.chunk(name, offset, maxBytes);
+        ByteWriter answer = new ByteWriter(1 + maxBytes).bool(chunk.isPresent());
+        chunk.ifPresent(answer::bytes);
+        request.respond(answer.finish());
+      } catch (RuntimeException e) {
+        request.refuse(e.toString());
+      }
+    });
   }
 
   private void continues(NodeId member) {
@@ -101,16 +100,15 @@ public final class SnapshotSender {
   }
 
   private void readChunk(SnapshotId id, long offset, int length, Consumer<byte[]> next) {
-    blocking.execute(
-        () -> {
-          try {
-            Optional<byte[]> chunk = files.chunk(id, offset, length);
-            // A missing file is normal only if a newer snapshot has replaced it.
-            scope.execute(() -> chunk.ifPresentOrElse(next, () -> suspect(id)));
-          } catch (RuntimeException e) {
-            scope.execute(() -> state.fail("cannot read a snapshot", e));
-          }
-        });
+    blocking.execute(() -> {
+      try {
+        Optional<byte[]> chunk = files.chunk(id, offset, length);
+        // A missing file is normal only if a newer snapshot has replaced it.
+        scope.execute(() -> chunk.ifPresentOrElse(next, () -> suspect(id)));
+      } catch (RuntimeException e) {
+        scope.execute(() -> state.fail("cannot read a snapshot", e));
+      }
+    });
   }
 
   /** Verifies the snapshot {@code id} if it is the latest one. */

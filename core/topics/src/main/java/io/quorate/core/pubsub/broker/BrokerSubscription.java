@@ -398,14 +398,13 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     removeTopic(topic.name);
     starving.removeIf(cursor -> cursor.topic == topic);
     runs.spread();
-    outstanding.forEach(
-        (tag, delivery) -> {
-          if (delivery.cursor().topic == topic) {
-            outstanding.remove(tag);
-            begun.remove(tag);
-            giveCredit();
-          }
-        });
+    outstanding.forEach((tag, delivery) -> {
+      if (delivery.cursor().topic == topic) {
+        outstanding.remove(tag);
+        begun.remove(tag);
+        giveCredit();
+      }
+    });
   }
 
   private void giveCredit() {
@@ -428,13 +427,12 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   /** Hands out again what counts, and takes back the credits of what does not. */
   void resume() {
     runs.spread();
-    outstanding.forEach(
-        (tag, delivery) -> {
-          if (!delivery.cursor().repeat(this, delivery.sequence(), tag)) {
-            outstanding.remove(tag);
-            giveCredit();
-          }
-        });
+    outstanding.forEach((tag, delivery) -> {
+      if (!delivery.cursor().repeat(this, delivery.sequence(), tag)) {
+        outstanding.remove(tag);
+        giveCredit();
+      }
+    });
   }
 
   /** It has let a delivery time out. */

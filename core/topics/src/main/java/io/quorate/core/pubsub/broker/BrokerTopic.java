@@ -217,9 +217,8 @@ final class BrokerTopic {
     boolean isNew = !groups.containsKey(member.groupKey());
     BrokerConsumerGroup group = group(member.groupKey(), start);
     if (group.ofReaders && !member.readOnly) {
-      group.cursors.forEach(
-          cursor ->
-              ReadOnlySubscriberRules.beginWorkersAt(cursor, startOf(cursor.partition, start)));
+      group.cursors.forEach(cursor ->
+          ReadOnlySubscriberRules.beginWorkersAt(cursor, startOf(cursor.partition, start)));
     }
     group.ofReaders = member.readOnly && (isNew || group.ofReaders);
     group.join(member);
@@ -541,11 +540,10 @@ final class BrokerTopic {
         .min(
             Comparator.comparingLong(
                 group -> ReadOnlySubscriberRules.workersFloor(group.cursors.get(partition))))
-        .map(
-            group ->
-                "; group "
-                    + group.publicName()
-                    + " is the last to settle them, drop it if it is not needed any more")
+        .map(group ->
+            "; group "
+                + group.publicName()
+                + " is the last to settle them, drop it if it is not needed any more")
         .orElse("");
   }
 
@@ -559,14 +557,13 @@ final class BrokerTopic {
         .min(
             Comparator.comparingLong(
                 group -> ReadOnlySubscriberRules.workersFloor(group.cursors.get(partition))))
-        .map(
-            group ->
-                group.isNamed()
-                    ? "; group "
-                        + group.publicName()
-                        + " is the last to settle them, drop it if it is not needed any more"
-                    : "; a subscriber without a group is the last to settle them, in session "
-                        + group.members.first().session.name)
+        .map(group ->
+            group.isNamed()
+                ? "; group "
+                    + group.publicName()
+                    + " is the last to settle them, drop it if it is not needed any more"
+                : "; a subscriber without a group is the last to settle them, in session "
+                    + group.members.first().session.name)
         .orElse("; no subscriber has read them. A topic without subscribers needs DROP_OLDEST");
   }
 

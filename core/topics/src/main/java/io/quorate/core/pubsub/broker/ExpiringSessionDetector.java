@@ -81,17 +81,16 @@ final class ExpiringSessionDetector {
         continue;
       }
       each.outstanding()
-          .forEach(
-              (tag, delivery) -> {
-                Cursor cursor = delivery.cursor();
-                Cursor.Unsettled message = cursor.inFlight(each, delivery.sequence(), tag);
-                boolean begun = each.begun.contains(tag);
-                if (message != null
-                    && (begun || message.failures == 0)
-                    && mayFail(cursor, message, begun, lost)) {
-                  failed.add(new Settlement(each.number, tag, 1, Verdict.NACK, 0, REASON));
-                }
-              });
+          .forEach((tag, delivery) -> {
+            Cursor cursor = delivery.cursor();
+            Cursor.Unsettled message = cursor.inFlight(each, delivery.sequence(), tag);
+            boolean begun = each.begun.contains(tag);
+            if (message != null
+                && (begun || message.failures == 0)
+                && mayFail(cursor, message, begun, lost)) {
+              failed.add(new Settlement(each.number, tag, 1, Verdict.NACK, 0, REASON));
+            }
+          });
     }
     return failed;
   }

@@ -43,12 +43,11 @@ final class PatternIndex {
       }
       candidates = topics.subMap(prefix, parent + AFTER_DOT);
     }
-    candidates.forEach(
-        (name, topic) -> {
-          if (pattern.matches(name)) {
-            matching.add(topic);
-          }
-        });
+    candidates.forEach((name, topic) -> {
+      if (pattern.matches(name)) {
+        matching.add(topic);
+      }
+    });
     return matching;
   }
 

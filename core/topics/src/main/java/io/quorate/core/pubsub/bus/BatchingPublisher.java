@@ -378,24 +378,23 @@ final class BatchingPublisher {
     }
     long leftNanos = batch.messages.get(0).deadlineNanos() - bus.nowNanos();
     bus.submit(command, Duration.ofNanos(Math.max(1, leftNanos)))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (lane.inFlight.isEmpty()) {
-                return;
-              }
-              if (failure == null) {
-                answered(lane, batch, outcomes);
-              } else {
-                OperationException problem = BrokerBus.problem(failure);
-                batch.uncertain |= problem.mayHaveTakenEffect();
-                if (mayRepeat(lane, batch)) {
-                  loop.schedule(RETRY_NANOS, () -> send(lane, batch, command));
-                  return;
-                }
-                batch.ending = () -> fail(lane, batch, problem);
-              }
-              endInOrder(lane);
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (lane.inFlight.isEmpty()) {
+            return;
+          }
+          if (failure == null) {
+            answered(lane, batch, outcomes);
+          } else {
+            OperationException problem = BrokerBus.problem(failure);
+            batch.uncertain |= problem.mayHaveTakenEffect();
+            if (mayRepeat(lane, batch)) {
+              loop.schedule(RETRY_NANOS, () -> send(lane, batch, command));
+              return;
+            }
+            batch.ending = () -> fail(lane, batch, problem);
+          }
+          endInOrder(lane);
+        });
   }
 
   private void answered(Lane lane, Batch batch, List<Outcome> outcomes) {

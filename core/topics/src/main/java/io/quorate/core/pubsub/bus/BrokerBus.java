@@ -134,22 +134,20 @@ public final class BrokerBus implements MessageBus {
     }
     long timeoutNanos = timeoutAtEnvironmentEnd();
     CompletableFuture<Void> ended = closing.over.copy();
-    onLoop(
-        () -> {
-          if (!begunToClose) {
-            subscriptions.leaveAll("bus was closed", timeoutNanos, () -> ended.complete(null));
-          }
-        });
+    onLoop(() -> {
+      if (!begunToClose) {
+        subscriptions.leaveAll("bus was closed", timeoutNanos, () -> ended.complete(null));
+      }
+    });
     return ended;
   }
 
   private CompletableFuture<Void> endWithEnvironment() {
     long timeoutNanos = timeoutAtEnvironmentEnd();
-    onLoop(
-        () -> {
-          lastWordsNanos = HASTY_WORDS_NANOS;
-          beginToClose(timeoutNanos);
-        });
+    onLoop(() -> {
+      lastWordsNanos = HASTY_WORDS_NANOS;
+      beginToClose(timeoutNanos);
+    });
     return closing.over;
   }
 
@@ -391,11 +389,10 @@ public final class BrokerBus implements MessageBus {
     Objects.requireNonNull(wish, "options");
     Objects.requireNonNull(subscriber, "subscriber");
     ResourceClaim<Subscription> future = ResourceClaim.withOwnReceiver(environment);
-    onLoop(
-        () ->
-            inSession(
-                name -> subscriptions.add(name, nextNumber++, topics, wish, subscriber, future),
-                failure -> future.settle(null, failure)));
+    onLoop(() ->
+        inSession(
+            name -> subscriptions.add(name, nextNumber++, topics, wish, subscriber, future),
+            failure -> future.settle(null, failure)));
     return future;
   }
 

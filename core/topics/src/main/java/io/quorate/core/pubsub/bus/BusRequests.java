@@ -79,14 +79,13 @@ final class BusRequests {
                     new IndeterminateException("no answer from " + topic + " within " + deadline)));
     byCorrelation.put(correlation, new Waiting(future, timer));
     bus.submit(ask)
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure != null) {
-                fail(correlation, BrokerBus.problem(failure));
-              } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
-                fail(correlation, refused.refusal().toException());
-              }
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (failure != null) {
+            fail(correlation, BrokerBus.problem(failure));
+          } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
+            fail(correlation, refused.refusal().toException());
+          }
+        });
   }
 
   boolean isWaiting() {
@@ -115,10 +114,9 @@ final class BusRequests {
     byCorrelation.clear();
     failed
         .values()
-        .forEach(
-            request -> {
-              request.timer().cancel();
-              request.future().settle(null, new IndeterminateException(reason));
-            });
+        .forEach(request -> {
+          request.timer().cancel();
+          request.future().settle(null, new IndeterminateException(reason));
+        });
   }
 }

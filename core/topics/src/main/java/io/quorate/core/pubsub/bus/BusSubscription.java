@@ -318,11 +318,10 @@ final class BusSubscription implements Subscription {
   /** Any thread: the subscriber has asked for more time. */
   void prolonged(HeldDelivery delivery) {
     renewals.keep(delivery);
-    bus.onLoop(
-        () -> {
-          renewals.watch(delivery.effect());
-          renewals.scheduleLook();
-        });
+    bus.onLoop(() -> {
+      renewals.watch(delivery.effect());
+      renewals.scheduleLook();
+    });
   }
 
   /** On the loop: whether the subscriber may continue with {@code delivery}. */

@@ -115,33 +115,31 @@ final class BusSubscriptionRegistry {
       BusSubscription made, String session, boolean mayRepeat, ResourceClaim<Subscription> future) {
     long number = made.number;
     bus.submit(made.moveTo(session, true))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure == null) {
-                bus.notice(session, outcomes);
-              }
-              if (!has(made)) {
-                beginning.remove(number);
-                future.settle(null, new RefusedException("bus was closed"));
-              } else if (failure == null
-                  && outcomes.get(0) instanceof Outcome.Subscribed subscribed) {
-                beginning.remove(number);
-                made.begin(subscribed.places());
-                if (!future.offer(made, made::close)) {
-                  future.settle(
-                      null, new RefusedException("no caller was waiting for the subscription"));
-                }
-                if (!bus.isSession(session)) {
-                  bus.inSession(next -> move(made, next), problem -> {});
-                }
-              } else if (mayRepeat && !bus.isSession(session) && made.canStartOver()) {
-                bus.inSession(
-                    next -> begin(made, next, false, future),
-                    problem -> refused(made, session, outcomes, problem, future));
-              } else {
-                refused(made, session, outcomes, failure, future);
-              }
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (failure == null) {
+            bus.notice(session, outcomes);
+          }
+          if (!has(made)) {
+            beginning.remove(number);
+            future.settle(null, new RefusedException("bus was closed"));
+          } else if (failure == null && outcomes.get(0) instanceof Outcome.Subscribed subscribed) {
+            beginning.remove(number);
+            made.begin(subscribed.places());
+            if (!future.offer(made, made::close)) {
+              future.settle(
+                  null, new RefusedException("no caller was waiting for the subscription"));
+            }
+            if (!bus.isSession(session)) {
+              bus.inSession(next -> move(made, next), problem -> {});
+            }
+          } else if (mayRepeat && !bus.isSession(session) && made.canStartOver()) {
+            bus.inSession(
+                next -> begin(made, next, false, future),
+                problem -> refused(made, session, outcomes, problem, future));
+          } else {
+            refused(made, session, outcomes, failure, future);
+          }
+        });
   }
 
   private void refused(
@@ -174,22 +172,20 @@ final class BusSubscriptionRegistry {
       SubscribeOptions member,
       ReplyFuture<Void> future) {
     bus.submit(BusSubscription.subscribe(session, number, topic, member, member.start()))
-        .whenComplete(
-            (outcomes, failure) -> {
-              // Not earlier: a broker may look up the start before it submits the subscription.
-              ReplyFuture<Void> left = bus.newReply();
-              bus.settler().unsubscribe(session, number, left);
-              left.whenComplete(
-                  (done, problem) -> {
-                    if (failure != null) {
-                      future.settle(null, BrokerBus.problem(failure));
-                    } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
-                      future.settle(null, refused.refusal().toException());
-                    } else {
-                      future.settle(null, null);
-                    }
-                  });
-            });
+        .whenComplete((outcomes, failure) -> {
+          // Not earlier: a broker may look up the start before it submits the subscription.
+          ReplyFuture<Void> left = bus.newReply();
+          bus.settler().unsubscribe(session, number, left);
+          left.whenComplete((done, problem) -> {
+            if (failure != null) {
+              future.settle(null, BrokerBus.problem(failure));
+            } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
+              future.settle(null, refused.refusal().toException());
+            } else {
+              future.settle(null, null);
+            }
+          });
+        });
   }
 
   /** The threads of a subscription: 0 is its own, and the others run concurrent handlers. */
@@ -247,30 +243,29 @@ final class BusSubscriptionRegistry {
 
   private void submitAgain(BusSubscription each, BrokerCommand.Subscribe command) {
     bus.submit(command)
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (!bus.isSession(command.session())) {
-                return;
-              }
-              if (!isWanted(each, command)) {
-                // The end of the subscription may have overtaken this command.
-                bus.settler().unsubscribe(command.session(), command.subscription(), null);
-              } else if (failure != null || isMissingTopic(outcomes.get(0))) {
-                loop.schedule(RETRY_NANOS, () -> tryAgain(each, command));
-              } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
-                bus.notice(command.session(), outcomes);
-                if (refused.refusal().code() != Refusal.Code.NO_SESSION) {
-                  all.remove(each.number);
-                  log.warn(
-                      "subscription ended pattern={} reason={}",
-                      each.pattern,
-                      refused.refusal().text());
-                  each.end("could not subscribe again: " + refused.refusal().text());
-                }
-              } else {
-                each.isThereAgain();
-              }
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (!bus.isSession(command.session())) {
+            return;
+          }
+          if (!isWanted(each, command)) {
+            // The end of the subscription may have overtaken this command.
+            bus.settler().unsubscribe(command.session(), command.subscription(), null);
+          } else if (failure != null || isMissingTopic(outcomes.get(0))) {
+            loop.schedule(RETRY_NANOS, () -> tryAgain(each, command));
+          } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
+            bus.notice(command.session(), outcomes);
+            if (refused.refusal().code() != Refusal.Code.NO_SESSION) {
+              all.remove(each.number);
+              log.warn(
+                  "subscription ended pattern={} reason={}",
+                  each.pattern,
+                  refused.refusal().text());
+              each.end("could not subscribe again: " + refused.refusal().text());
+            }
+          } else {
+            each.isThereAgain();
+          }
+        });
   }
 
   private void tryAgain(BusSubscription each, BrokerCommand.Subscribe command) {
@@ -334,11 +329,10 @@ final class BusSubscriptionRegistry {
     for (BusSubscription each : List.copyOf(all.values())) {
       drainer.begin(each, reason, timeoutNanos, () -> leave(each, bus.newReply()));
     }
-    drainer.whenEmpty(
-        () -> {
-          closing = false;
-          then.run();
-        });
+    drainer.whenEmpty(() -> {
+      closing = false;
+      then.run();
+    });
   }
 
   /** As {@link #dropAll}, for a bus that closes. */
@@ -351,10 +345,9 @@ final class BusSubscriptionRegistry {
   void dropAll(String reason) {
     List<BusSubscription> ended = List.copyOf(all.values());
     all.clear();
-    ended.forEach(
-        each -> {
-          each.end(reason);
-          each.forget(reason);
-        });
+    ended.forEach(each -> {
+      each.end(reason);
+      each.forget(reason);
+    });
   }
 }

@@ -395,14 +395,13 @@ final class DeliveryRenewal {
   List<BrokerEffect.Assign> withoutPartitions() {
     return assignments.values().stream()
         .filter(each -> !each.partitions().isEmpty())
-        .map(
-            each ->
-                new BrokerEffect.Assign(
-                    each.session(),
-                    each.subscription(),
-                    each.topic(),
-                    each.generation() + 1,
-                    List.of()))
+        .map(each ->
+            new BrokerEffect.Assign(
+                each.session(),
+                each.subscription(),
+                each.topic(),
+                each.generation() + 1,
+                List.of()))
         .toList();
   }
 

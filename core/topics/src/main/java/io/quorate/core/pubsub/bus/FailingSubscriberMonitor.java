@@ -112,13 +112,12 @@ final class FailingSubscriberMonitor {
       asking = true;
     }
     members()
-        .whenComplete(
-            (members, failure) -> {
-              if (failure == null) {
-                share(topic, members > 1);
-              }
-              bus.scope().finishAfter(LOOK_NANOS, this::mayAskAgain);
-            });
+        .whenComplete((members, failure) -> {
+          if (failure == null) {
+            share(topic, members > 1);
+          }
+          bus.scope().finishAfter(LOOK_NANOS, this::mayAskAgain);
+        });
   }
 
   private synchronized void mayAskAgain() {
@@ -137,13 +136,12 @@ final class FailingSubscriberMonitor {
   private CompletableFuture<Integer> members() {
     String group = subscription.group().orElseThrow();
     return bus.topics(subscription.pattern.toString())
-        .thenApply(
-            found ->
-                found.stream()
-                    .filter(each -> each.groups().containsKey(group))
-                    .mapToInt(each -> each.groups().get(group).members())
-                    .min()
-                    .orElse(0));
+        .thenApply(found ->
+            found.stream()
+                .filter(each -> each.groups().containsKey(group))
+                .mapToInt(each -> each.groups().get(group).members())
+                .min()
+                .orElse(0));
   }
 
   /** On the loop: leaves once the running handlers have ended, as a closing member does. */
@@ -164,16 +162,14 @@ final class FailingSubscriberMonitor {
         () -> {
           if (away && subscription.number == number && subscription.isKnown()) {
             members()
-                .whenComplete(
-                    (members, failure) ->
-                        bus.onLoop(
-                            () -> {
-                              if (failure == null && members == 0) {
-                                bus.subscriptions().rejoin(subscription, number);
-                              } else {
-                                returnIfLast(number);
-                              }
-                            }));
+                .whenComplete((members, failure) ->
+                    bus.onLoop(() -> {
+                      if (failure == null && members == 0) {
+                        bus.subscriptions().rejoin(subscription, number);
+                      } else {
+                        returnIfLast(number);
+                      }
+                    }));
           }
         });
   }

@@ -63,12 +63,11 @@ final class HandlerSlots {
     int slot = take(key);
     executors
         .apply(slot)
-        .execute(
-            () -> {
-              invokers.get(slot).begin();
-              handler.accept(() -> free(slot, key));
-              invokers.get(slot).end();
-            });
+        .execute(() -> {
+          invokers.get(slot).begin();
+          handler.accept(() -> free(slot, key));
+          invokers.get(slot).end();
+        });
   }
 
   private synchronized int take(String key) {

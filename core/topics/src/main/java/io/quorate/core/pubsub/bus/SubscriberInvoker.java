@@ -41,15 +41,13 @@ final class SubscriberInvoker {
   /** Runs {@code call}, and passes its failure as text to {@code ended} once; null on success. */
   static void whenEnded(Callable<CompletionStage<?>> call, Consumer<String> ended) {
     String thrown =
-        failureOf(
-            () ->
-                Objects.requireNonNull(call.call(), "the subscriber returned null")
-                    .whenComplete(
-                        (result, failure) ->
-                            ended.accept(
-                                failure == null
-                                    ? null
-                                    : FailureInspector.text(FailureInspector.cause(failure)))));
+        failureOf(() ->
+            Objects.requireNonNull(call.call(), "the subscriber returned null")
+                .whenComplete((result, failure) ->
+                    ended.accept(
+                        failure == null
+                            ? null
+                            : FailureInspector.text(FailureInspector.cause(failure)))));
     if (thrown != null) {
       ended.accept(thrown);
     }

@@ -56,15 +56,14 @@ final class TopicCatalog {
       return;
     }
     bus.submit(new BrokerCommand.Describe(topic))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure == null && outcomes.get(0) instanceof Outcome.Described known) {
-                know(topic, known.options());
-                told.accept(Optional.of(known.options()));
-              } else {
-                told.accept(Optional.empty());
-              }
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (failure == null && outcomes.get(0) instanceof Outcome.Described known) {
+            know(topic, known.options());
+            told.accept(Optional.of(known.options()));
+          } else {
+            told.accept(Optional.empty());
+          }
+        });
   }
 
   private void know(String topic, TopicOptions known) {
@@ -90,20 +89,19 @@ final class TopicCatalog {
   CompletableFuture<Void> create(String topic, TopicOptions topicOptions) {
     ReplyFuture<Void> future = bus.newReply();
     submitWhileOpen(new BrokerCommand.Create(topic, topicOptions))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure == null && outcomes.get(0) == Outcome.DONE) {
-                kinds.put(topic, topicOptions.kind());
-                know(topic, topicOptions);
-                checkDeadLetters(topic, topicOptions);
-              } else if (failure == null
-                  && outcomes.get(0) instanceof Outcome.Refused refused
-                  && refused.refusal().code() == Refusal.Code.OTHER_OPTIONS) {
-                acceptChanged(topic, topicOptions, refused, future);
-                return;
-              }
-              BrokerBus.finish(future, outcomes, failure);
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (failure == null && outcomes.get(0) == Outcome.DONE) {
+            kinds.put(topic, topicOptions.kind());
+            know(topic, topicOptions);
+            checkDeadLetters(topic, topicOptions);
+          } else if (failure == null
+              && outcomes.get(0) instanceof Outcome.Refused refused
+              && refused.refusal().code() == Refusal.Code.OTHER_OPTIONS) {
+            acceptChanged(topic, topicOptions, refused, future);
+            return;
+          }
+          BrokerBus.finish(future, outcomes, failure);
+        });
     return future;
   }
 
@@ -111,26 +109,25 @@ final class TopicCatalog {
   private void acceptChanged(
       String topic, TopicOptions wish, Outcome.Refused refusal, ReplyFuture<Void> future) {
     bus.submit(new BrokerCommand.Describe(topic))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure != null || !(outcomes.get(0) instanceof Outcome.Described found)) {
-                BrokerBus.finish(future, outcomes, failure);
-              } else if (found.options().kind() != wish.kind()
-                  || found.options().partitions() != wish.partitions()
-                  || found.options().retention().compacted() != wish.retention().compacted()) {
-                future.settle(null, refusal.refusal().toException());
-              } else {
-                log.warn(
-                    "the topic exists and keeps its options; call change to apply others topic={}"
-                        + " options={} requested={}",
-                    topic,
-                    found.options(),
-                    wish);
-                kinds.put(topic, wish.kind());
-                know(topic, found.options());
-                future.settle(null, null);
-              }
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (failure != null || !(outcomes.get(0) instanceof Outcome.Described found)) {
+            BrokerBus.finish(future, outcomes, failure);
+          } else if (found.options().kind() != wish.kind()
+              || found.options().partitions() != wish.partitions()
+              || found.options().retention().compacted() != wish.retention().compacted()) {
+            future.settle(null, refusal.refusal().toException());
+          } else {
+            log.warn(
+                "the topic exists and keeps its options; call change to apply others topic={}"
+                    + " options={} requested={}",
+                topic,
+                found.options(),
+                wish);
+            kinds.put(topic, wish.kind());
+            know(topic, found.options());
+            future.settle(null, null);
+          }
+        });
   }
 
   CompletableFuture<Void> change(String topic, TopicOptions wish) {
@@ -169,24 +166,22 @@ final class TopicCatalog {
   private CompletableFuture<Void> since02(BrokerCommand command, String topic) {
     ReplyFuture<Void> future = bus.newReply();
     statusOf(TopicPattern.of(topic))
-        .whenComplete(
-            (topics, unable) -> {
-              if (unable != null) {
-                future.settle(null, BrokerBus.problem(unable));
-                return;
-              }
-              bus.submit(command)
-                  .whenComplete(
-                      (outcomes, failure) -> {
-                        forget(topic);
-                        if (failure == null
-                            && outcomes.get(0) == Outcome.DONE
-                            && command instanceof BrokerCommand.Change change) {
-                          checkDeadLetters(topic, change.options());
-                        }
-                        BrokerBus.finish(future, outcomes, failure);
-                      });
-            });
+        .whenComplete((topics, unable) -> {
+          if (unable != null) {
+            future.settle(null, BrokerBus.problem(unable));
+            return;
+          }
+          bus.submit(command)
+              .whenComplete((outcomes, failure) -> {
+                forget(topic);
+                if (failure == null
+                    && outcomes.get(0) == Outcome.DONE
+                    && command instanceof BrokerCommand.Change change) {
+                  checkDeadLetters(topic, change.options());
+                }
+                BrokerBus.finish(future, outcomes, failure);
+              });
+        });
     return future;
   }
 
@@ -222,20 +217,17 @@ final class TopicCatalog {
     SubscribeOptions member = SubscribeOptions.group(group).withStart(start).withCredits(1);
     ReplyFuture<Void> future = bus.newReply();
     statusOf(one)
-        .whenComplete(
-            (topics, failure) -> {
-              boolean known =
-                  failure == null
-                      && topics.stream().anyMatch(each -> each.groups().containsKey(group));
-              bus.onLoop(
-                  () -> {
-                    if (known) {
-                      future.settle(null, null);
-                    } else {
-                      describe(topic, options -> createGroup(one, member, options, future));
-                    }
-                  });
-            });
+        .whenComplete((topics, failure) -> {
+          boolean known =
+              failure == null && topics.stream().anyMatch(each -> each.groups().containsKey(group));
+          bus.onLoop(() -> {
+            if (known) {
+              future.settle(null, null);
+            } else {
+              describe(topic, options -> createGroup(one, member, options, future));
+            }
+          });
+        });
     return future;
   }
 

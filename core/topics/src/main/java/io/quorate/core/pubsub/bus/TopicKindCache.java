@@ -33,12 +33,11 @@ final class TopicKindCache {
       return;
     }
     bus.submit(new BrokerCommand.Describe(topic))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure == null && outcomes.get(0) instanceof Outcome.Described described) {
-                put(topic, described.options().kind());
-              }
-            });
+        .whenComplete((outcomes, failure) -> {
+          if (failure == null && outcomes.get(0) instanceof Outcome.Described described) {
+            put(topic, described.options().kind());
+          }
+        });
   }
 
   void put(String topic, TopicKind kind) {

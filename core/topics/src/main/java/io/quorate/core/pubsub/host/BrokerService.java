@@ -142,30 +142,29 @@ public final class BrokerService {
     broker
         .topics(look.pattern())
         .thenApply(all -> readable(all, request.from()))
-        .whenComplete(
-            (topics, failure) -> {
-              if (failure != null) {
-                request.respond(
-                    BrokerFrames.failed(
-                        incarnation, FailureInspector.ofOperation("broker failed", failure)));
-                return;
-              }
-              byte[] answer =
-                  look.after().isEmpty()
-                      ? BrokerFrames.topics(incarnation, topics)
-                      : BrokerFrames.page(incarnation, page(topics, look.after().get()));
-              if (answer.length > channel.maxPayloadBytes()) {
-                request.refuse(
-                    "the status of topics that match "
-                        + look.pattern()
-                        + " takes "
-                        + answer.length
-                        + " bytes, an answer carries "
-                        + channel.maxPayloadBytes());
-              } else {
-                request.respond(answer);
-              }
-            });
+        .whenComplete((topics, failure) -> {
+          if (failure != null) {
+            request.respond(
+                BrokerFrames.failed(
+                    incarnation, FailureInspector.ofOperation("broker failed", failure)));
+            return;
+          }
+          byte[] answer =
+              look.after().isEmpty()
+                  ? BrokerFrames.topics(incarnation, topics)
+                  : BrokerFrames.page(incarnation, page(topics, look.after().get()));
+          if (answer.length > channel.maxPayloadBytes()) {
+            request.refuse(
+                "the status of topics that match "
+                    + look.pattern()
+                    + " takes "
+                    + answer.length
+                    + " bytes, an answer carries "
+                    + channel.maxPayloadBytes());
+          } else {
+            request.respond(answer);
+          }
+        });
   }
 
   private List<TopicStatus> readable(List<TopicStatus> topics, NodeId peer) {
@@ -259,12 +258,11 @@ public final class BrokerService {
     }
     return broker
         .submit(command)
-        .handle(
-            (outcomes, failure) ->
-                failure == null
-                    ? BrokerFrames.done(incarnation, outcomes)
-                    : BrokerFrames.failed(
-                        incarnation, FailureInspector.ofOperation("broker failed", failure)));
+        .handle((outcomes, failure) ->
+            failure == null
+                ? BrokerFrames.done(incarnation, outcomes)
+                : BrokerFrames.failed(
+                    incarnation, FailureInspector.ofOperation("broker failed", failure)));
   }
 
   private void heardFor(String session, List<BrokerEffect> effects) {
@@ -291,11 +289,10 @@ public final class BrokerService {
     closed = true;
     sessions.close();
     channel.close();
-    scope.finish(
-        () -> {
-          List.copyOf(outboxes.keySet()).forEach(this::drop);
-          dropped.complete(null);
-        });
+    scope.finish(() -> {
+      List.copyOf(outboxes.keySet()).forEach(this::drop);
+      dropped.complete(null);
+    });
     return dropped;
   }
 

@@ -211,9 +211,8 @@ public final class ClientSessionAuthorizer {
   private synchronized void reviewed(Set<String> subscribed, Set<String> missing) {
     long nowNanos = scope.nowNanos();
     uses.entrySet()
-        .removeIf(
-            use ->
-                nowNanos - use.getValue().nanos > IDLE_NANOS && !subscribed.contains(use.getKey()));
+        .removeIf(use ->
+            nowNanos - use.getValue().nanos > IDLE_NANOS && !subscribed.contains(use.getKey()));
     suggestions = missing.stream().limit(MAX_SUGGESTIONS).toList();
   }
 

@@ -147,13 +147,12 @@ public final class LocalBroker implements BrokerConnection, ClientSessionAuthori
     this.messages = MemoryBudget.of(environment).account("messages of topics");
     messages.set(core.heapBytes());
     scope.every(GroupLagGauges.INTERVAL_NANOS, () -> lags.tell(core));
-    scope.execute(
-        () -> {
-          journal.carriedOut();
-          if (core.level() > 1) {
-            followClock();
-          }
-        });
+    scope.execute(() -> {
+      journal.carriedOut();
+      if (core.level() > 1) {
+        followClock();
+      }
+    });
     Registration registration =
         ClosingStage.COMPONENTS.add(
             environment,
@@ -232,21 +231,19 @@ public final class LocalBroker implements BrokerConnection, ClientSessionAuthori
   @Override
   public CompletableFuture<List<TopicStatus>> topics(TopicPattern pattern) {
     CompletableFuture<List<TopicStatus>> future = new CompletableFuture<>();
-    scope.finish(
-        () -> {
-          drain();
-          List<TopicStatus> now = core.topics(pattern);
-          // The status must not show commands that are not durable. This one completes after them.
-          submit(new BrokerCommand.Tick())
-              .whenComplete(
-                  (done, failure) -> {
-                    if (failure == null) {
-                      future.complete(now);
-                    } else {
-                      future.completeExceptionally(failure);
-                    }
-                  });
-        });
+    scope.finish(() -> {
+      drain();
+      List<TopicStatus> now = core.topics(pattern);
+      // The status must not show commands that are not durable. This one completes after them.
+      submit(new BrokerCommand.Tick())
+          .whenComplete((done, failure) -> {
+            if (failure == null) {
+              future.complete(now);
+            } else {
+              future.completeExceptionally(failure);
+            }
+          });
+    });
     return future;
   }
 
@@ -272,28 +269,24 @@ public final class LocalBroker implements BrokerConnection, ClientSessionAuthori
     WallTimeConverter times = new WallTimeConverter(environment.clock(), file::write);
     CompletableFuture<Void> read =
         CompletableFuture.runAsync(() -> times.restore(file.read()), files);
-    loop.execute(
-        () ->
-            read.thenComposeAsync(
-                    done -> WalJournal.recover(environment, name, wal, logId, snapshotBytes), loop)
-                .whenComplete(
-                    (recovered, failure) -> {
-                      if (failure != null) {
-                        opened.completeExceptionally(failure);
-                        return;
-                      }
-                      LocalBroker broker =
-                          new LocalBroker(
-                              environment, name, recovered.core(), recovered.journal(), times);
-                      // Clients of the recovered sessions have missed messages meanwhile, and will
-                      // connect again.
-                      recovered
-                          .core()
-                          .sessions()
-                          .forEach(
-                              session -> broker.submit(new BrokerCommand.CloseSession(session)));
-                      opened.complete(broker);
-                    }));
+    loop.execute(() ->
+        read.thenComposeAsync(
+                done -> WalJournal.recover(environment, name, wal, logId, snapshotBytes), loop)
+            .whenComplete((recovered, failure) -> {
+              if (failure != null) {
+                opened.completeExceptionally(failure);
+                return;
+              }
+              LocalBroker broker =
+                  new LocalBroker(environment, name, recovered.core(), recovered.journal(), times);
+              // Clients of the recovered sessions have missed messages meanwhile, and will
+              // connect again.
+              recovered
+                  .core()
+                  .sessions()
+                  .forEach(session -> broker.submit(new BrokerCommand.CloseSession(session)));
+              opened.complete(broker);
+            }));
     return opened;
   }
 
@@ -485,15 +478,14 @@ public final class LocalBroker implements BrokerConnection, ClientSessionAuthori
   @Override
   public void close() {
     closing = true;
-    scope.finish(
-        () -> {
-          drain();
-          if (held.isEmpty()) {
-            end();
-          } else {
-            scope.finishAfter(GRACE_NANOS, this::end);
-          }
-        });
+    scope.finish(() -> {
+      drain();
+      if (held.isEmpty()) {
+        end();
+      } else {
+        scope.finishAfter(GRACE_NANOS, this::end);
+      }
+    });
   }
 
   private void end() {

@@ -190,28 +190,26 @@ public final class RemoteBroker implements BrokerConnection {
     long sentNanos = nowNanos();
     long timeoutNanos = Math.min(within.toNanos(), roundTrip.timeoutNanos());
     CompletableFuture<byte[]> answer = send(asked, bytes, Duration.ofNanos(timeoutNanos), held);
-    return answer.whenComplete(
-        (payload, failure) -> {
-          long tookNanos = nowNanos() - sentNanos;
-          if (failure == null && !held) {
-            roundTrip.answered(tookNanos);
-          } else if (failure != null && asked.equals(host)) {
-            if (tookNanos >= timeoutNanos) {
-              roundTrip.timedOut();
-            }
-            host = present.get((present.indexOf(asked) + 1) % present.size());
-            environment.faults().reached("remote-broker.moved");
-          }
-        });
+    return answer.whenComplete((payload, failure) -> {
+      long tookNanos = nowNanos() - sentNanos;
+      if (failure == null && !held) {
+        roundTrip.answered(tookNanos);
+      } else if (failure != null && asked.equals(host)) {
+        if (tookNanos >= timeoutNanos) {
+          roundTrip.timedOut();
+        }
+        host = present.get((present.indexOf(asked) + 1) % present.size());
+        environment.faults().reached("remote-broker.moved");
+      }
+    });
   }
 
   /** Sends a request that changes nothing; after a failure, to each of the other hosts. */
   private CompletableFuture<byte[]> look(byte[] bytes, int attempts) {
     return scope
         .call(() -> request(bytes, timeout, false))
-        .exceptionallyCompose(
-            failure ->
-                attempts > 1 ? look(bytes, attempts - 1) : CompletableFuture.failedFuture(failure));
+        .exceptionallyCompose(failure ->
+            attempts > 1 ? look(bytes, attempts - 1) : CompletableFuture.failedFuture(failure));
   }
 
   @Override
@@ -239,17 +237,16 @@ public final class RemoteBroker implements BrokerConnection {
   private CompletableFuture<List<TopicStatus>> topics(
       TopicPattern pattern, String after, List<TopicStatus> before) {
     return look(BrokerFrames.lookOn(pattern, after), hosts.get().size())
-        .handle(
-            (answer, failure) -> {
-              if (failure != null) {
-                throw notTold(failure);
-              }
-              BrokerFrames.Page page = BrokerFrames.page(answer);
-              before.addAll(page.topics());
-              return page.more()
-                  ? topics(pattern, before.get(before.size() - 1).topic(), before)
-                  : CompletableFuture.completedFuture(before);
-            })
+        .handle((answer, failure) -> {
+          if (failure != null) {
+            throw notTold(failure);
+          }
+          BrokerFrames.Page page = BrokerFrames.page(answer);
+          before.addAll(page.topics());
+          return page.more()
+              ? topics(pattern, before.get(before.size() - 1).topic(), before)
+              : CompletableFuture.completedFuture(before);
+        })
         .thenCompose(all -> all);
   }
 
@@ -433,13 +430,12 @@ public final class RemoteBroker implements BrokerConnection {
 
   @Override
   public void forget(String session) {
-    scope.finish(
-        () -> {
-          RemoteSession known = sessions.remove(session);
-          if (known != null) {
-            known.close();
-          }
-        });
+    scope.finish(() -> {
+      RemoteSession known = sessions.remove(session);
+      if (known != null) {
+        known.close();
+      }
+    });
   }
 
   @Override

@@ -28,18 +28,16 @@ public final class RetentionEnforcer {
     }
     return broker
         .topics(TopicPattern.of(topic))
-        .thenCompose(
-            found ->
-                found.stream().anyMatch(RetentionEnforcer::exceedsLimits)
-                    ? broker.submit(new BrokerCommand.Trim(topic))
-                    : CompletableFuture.completedFuture(changed))
-        .handle(
-            (trimmed, failure) -> {
-              if (failure != null) {
-                log.warn("lower limits take effect with the next message topic={}", topic, failure);
-              }
-              return changed;
-            });
+        .thenCompose(found ->
+            found.stream().anyMatch(RetentionEnforcer::exceedsLimits)
+                ? broker.submit(new BrokerCommand.Trim(topic))
+                : CompletableFuture.completedFuture(changed))
+        .handle((trimmed, failure) -> {
+          if (failure != null) {
+            log.warn("lower limits take effect with the next message topic={}", topic, failure);
+          }
+          return changed;
+        });
   }
 
   private static boolean exceedsLimits(TopicStatus topic) {

@@ -46,12 +46,11 @@ class AscendingMapTest {
     List.of(1L, 2L, 3L).forEach(key -> map.put(key, "v" + key));
     List<String> visited = new ArrayList<>();
 
-    map.forEach(
-        (key, value) -> {
-          visited.add(value);
-          map.remove(key);
-          map.remove(2);
-        });
+    map.forEach((key, value) -> {
+      visited.add(value);
+      map.remove(key);
+      map.remove(2);
+    });
 
     assertThat(visited).containsExactly("v1", "v3");
     assertThat(map.isEmpty()).isTrue();

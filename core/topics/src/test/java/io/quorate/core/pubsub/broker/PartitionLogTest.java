@@ -86,11 +86,10 @@ class PartitionLogTest {
 
   private static List<Long> sequences(List<PartitionLog.Slice> slices) {
     return slices.stream()
-        .flatMap(
-            slice ->
-                IntStream.range(slice.from(), slice.to())
-                    .filter(index -> !slice.without().get(index))
-                    .mapToObj(slice.entries()::sequence))
+        .flatMap(slice ->
+            IntStream.range(slice.from(), slice.to())
+                .filter(index -> !slice.without().get(index))
+                .mapToObj(slice.entries()::sequence))
         .toList();
   }
 }

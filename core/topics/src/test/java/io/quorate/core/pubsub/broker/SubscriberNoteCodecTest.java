@@ -24,13 +24,11 @@ class SubscriberNoteCodecTest {
   void every_note_keeps_its_released_format() {
     assertThat(RELEASED.keySet().stream().<Class<?>>map(SubscriberNote::getClass))
         .containsOnly(SubscriberNote.class.getPermittedSubclasses());
-    RELEASED.forEach(
-        (note, reason) -> {
-          assertThat(SubscriberNoteCodec.encode(7, note))
-              .isEqualTo(settlement(0, Verdict.RELEASE, reason));
-          assertThat(SubscriberNoteCodec.decode(settlement(0, Verdict.RELEASE, reason)))
-              .contains(note);
-        });
+    RELEASED.forEach((note, reason) -> {
+      assertThat(SubscriberNoteCodec.encode(7, note))
+          .isEqualTo(settlement(0, Verdict.RELEASE, reason));
+      assertThat(SubscriberNoteCodec.decode(settlement(0, Verdict.RELEASE, reason))).contains(note);
+    });
   }
 
   @Test

@@ -169,14 +169,12 @@ class PublisherTest {
             long beganNanos = simulation.nowNanos();
             CompletableFuture<Receipt> one = bus.publish("jobs", Message.of("job"));
             published.add(one);
-            one.whenComplete(
-                (receipt, failure) -> {
-                  long tookNanos = simulation.nowNanos() - beganNanos;
-                  if (tookNanos > TIMEOUT.toNanos()
-                      || !failure.getMessage().contains("no memory")) {
-                    late.add(tookNanos + " ns: " + failure);
-                  }
-                });
+            one.whenComplete((receipt, failure) -> {
+              long tookNanos = simulation.nowNanos() - beganNanos;
+              if (tookNanos > TIMEOUT.toNanos() || !failure.getMessage().contains("no memory")) {
+                late.add(tookNanos + " ns: " + failure);
+              }
+            });
           });
       simulation.run(Duration.ofMinutes(1));
 

@@ -34,11 +34,10 @@ public record RowServerStatus(
     out.bool(serves).bool(leaving).int64(term).int64(ticket).varint(epoch);
     out.block(complete.toByteArray());
     out.varint(snapshots.size());
-    snapshots.forEach(
-        (snapshot, slots) -> {
-          snapshot.write(out);
-          out.block(slots.toByteArray());
-        });
+    snapshots.forEach((snapshot, slots) -> {
+      snapshot.write(out);
+      out.block(slots.toByteArray());
+    });
     out.block(placement);
   }
 

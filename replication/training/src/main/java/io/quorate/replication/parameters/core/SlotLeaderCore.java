@@ -354,10 +354,9 @@ public final class SlotLeaderCore {
     return placement.isPresent()
         && members.size() == nodes.size()
         && members.stream()
-            .allMatch(
-                member ->
-                    Collections.binarySearch(nodes, member.node()) >= 0
-                        && member.zone().equals(zones.getOrDefault(member.node(), "")));
+            .allMatch(member ->
+                Collections.binarySearch(nodes, member.node()) >= 0
+                    && member.zone().equals(zones.getOrDefault(member.node(), "")));
   }
 
   private void change(List<Member<NodeId>> members) {
@@ -429,12 +428,11 @@ public final class SlotLeaderCore {
   private Partitioner<NodeId> placementOf(List<NodeId> present) {
     // The previous placement, so that few rows have to move.
     Optional<Partitioner<NodeId>> former =
-        placement.or(
-            () ->
-                known.values().stream()
-                    .map(server -> SlotPlacement.decode(server.status.placement()))
-                    .flatMap(Optional::stream)
-                    .max(Comparator.comparingLong(Partitioner::epoch)));
+        placement.or(() ->
+            known.values().stream()
+                .map(server -> SlotPlacement.decode(server.status.placement()))
+                .flatMap(Optional::stream)
+                .max(Comparator.comparingLong(Partitioner::epoch)));
     return SlotPlacement.of(withZones(present), slots, copies, former);
   }
 
@@ -486,19 +484,17 @@ public final class SlotLeaderCore {
   private Optional<NodeId> source(int slot) {
     Optional<NodeId> owner = owners(slot).stream().filter(node -> has(node, slot)).findFirst();
     return owner
-        .or(
-            () ->
-                known.keySet().stream()
-                    .filter(node -> has(node, slot))
-                    .max(Comparator.comparingLong(node -> known.get(node).retired[slot])))
-        .or(
-            () ->
-                running
-                    ? Optional.empty()
-                    : known.entrySet().stream()
-                        .filter(entry -> onDisk(entry.getValue(), slot))
-                        .map(entry -> entry.getKey())
-                        .findFirst());
+        .or(() ->
+            known.keySet().stream()
+                .filter(node -> has(node, slot))
+                .max(Comparator.comparingLong(node -> known.get(node).retired[slot])))
+        .or(() ->
+            running
+                ? Optional.empty()
+                : known.entrySet().stream()
+                    .filter(entry -> onDisk(entry.getValue(), slot))
+                    .map(entry -> entry.getKey())
+                    .findFirst());
   }
 
   private boolean onDisk(Server server, int slot) {

@@ -74,11 +74,10 @@ public final class TableStoreProvider implements StoreProvider {
                 shared
                     .map(found -> SharedOptions.decode(found.value()))
                     // A restore writes the tables before the job's record.
-                    .filter(
-                        options ->
-                            record
-                                .map(its -> its.value().phase() != Phase.ACTIVE)
-                                .orElse(options.get(SharedOptions.RESTORED, 0) == 1))
+                    .filter(options ->
+                        record
+                            .map(its -> its.value().phase() != Phase.ACTIVE)
+                            .orElse(options.get(SharedOptions.RESTORED, 0) == 1))
                     .map(TableShape::of)
                     .map(shape -> () -> open(cluster, job, shape)));
   }

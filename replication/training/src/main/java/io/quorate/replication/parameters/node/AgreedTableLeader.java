@@ -78,11 +78,10 @@ final class AgreedTableLeader implements Supplier<Optional<NodeId>> {
   CompletableFuture<Optional<AgreedValue.Version<byte[]>>> read() {
     return value
         .read()
-        .thenApply(
-            found -> {
-              found.ifPresent(its -> take(its.value()));
-              return found;
-            });
+        .thenApply(found -> {
+          found.ifPresent(its -> take(its.value()));
+          return found;
+        });
   }
 
   static Optional<NodeId> leaderIn(Optional<AgreedValue.Version<byte[]>> found) {
@@ -111,11 +110,10 @@ final class AgreedTableLeader implements Supplier<Optional<NodeId>> {
 
     return value
         .compareAndSet(found.map(AgreedValue.Version::version).orElse(0L), bytes)
-        .thenAccept(
-            replaced -> {
-              if (!replaced) {
-                throw new RefusedException("another node has announced a term");
-              }
-            });
+        .thenAccept(replaced -> {
+          if (!replaced) {
+            throw new RefusedException("another node has announced a term");
+          }
+        });
   }
 }

@@ -107,12 +107,11 @@ final class InitialRowsCheck {
                   .map(one -> RowLayout.parse(one.layout()).missingFrom(job.layout()))
                   .filter(missing -> !missing.isEmpty())
                   .findFirst()
-                  .map(
-                      missing ->
-                          "the newest checkpoint has rows of tables "
-                              + missing
-                              + ", which are not in the options: training without them would lose"
-                              + " these rows")
+                  .map(missing ->
+                      "the newest checkpoint has rows of tables "
+                          + missing
+                          + ", which are not in the options: training without them would lose"
+                          + " these rows")
                   .orElse(""));
     } else {
       ask(nodes);
@@ -160,12 +159,11 @@ final class InitialRowsCheck {
 
   private String why() {
     StringBuilder reasons = new StringBuilder();
-    described.forEach(
-        (node, one) -> {
-          if (!one.problem().isEmpty()) {
-            reasons.append("; ").append(node).append(": ").append(one.problem());
-          }
-        });
+    described.forEach((node, one) -> {
+      if (!one.problem().isEmpty()) {
+        reasons.append("; ").append(node).append(": ").append(one.problem());
+      }
+    });
     refused.values().forEach(reason -> reasons.append("; ").append(reason));
     return reasons.toString();
   }
@@ -179,16 +177,15 @@ final class InitialRowsCheck {
     for (NodeId node : nodes) {
       messenger
           .ask(node, new ParameterRequest.Describe(base))
-          .whenComplete(
-              (answer, failure) -> {
-                // A node that does not answer counts as one without the snapshot.
-                described.put(
-                    node,
-                    answer instanceof ParameterResponse.Described one
-                        ? one
-                        : new ParameterResponse.Described("", ""));
-                asking = --left[0] > 0;
-              });
+          .whenComplete((answer, failure) -> {
+            // A node that does not answer counts as one without the snapshot.
+            described.put(
+                node,
+                answer instanceof ParameterResponse.Described one
+                    ? one
+                    : new ParameterResponse.Described("", ""));
+            asking = --left[0] > 0;
+          });
     }
   }
 }

@@ -131,11 +131,10 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
     return leader
         .snapshot(snapshot)
         .thenCompose(done -> store.save(step, all, shards, progress))
-        .thenApply(
-            info -> {
-              leader.published(snapshot);
-              return plain(info);
-            });
+        .thenApply(info -> {
+          leader.published(snapshot);
+          return plain(info);
+        });
   }
 
   @Override
@@ -204,15 +203,13 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   public CompletableFuture<List<CheckpointId>> collect() {
     return store
         .collect()
-        .thenCompose(
-            deleted ->
-                store
-                    .list()
-                    .thenApply(
-                        left -> {
-                          leader.kept(snapshotsOf(left, job));
-                          return deleted;
-                        }));
+        .thenCompose(deleted ->
+            store
+                .list()
+                .thenApply(left -> {
+                  leader.kept(snapshotsOf(left, job));
+                  return deleted;
+                }));
   }
 
   @Override

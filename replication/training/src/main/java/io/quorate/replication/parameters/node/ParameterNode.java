@@ -186,19 +186,17 @@ public final class ParameterNode {
                 .thenApply(found -> found.map(AgreedValue.Version::version).orElse(0L));
     CompletableFuture<Long> first = version.get();
     registrations.add(
-        leader.watch(
-            unconfirmed ->
-                BackgroundFailureLogger.watch(
-                    loop,
-                    "read the leader",
-                    first
-                        .thenCombine(version.get(), (before, now) -> now > before)
-                        .thenCompose(
-                            led ->
-                                led && !namesReleased.get()
-                                    ? StoreClaims.of(environment)
-                                        .endMaintenance(new ComponentId("tables", job.name))
-                                    : CompletableFuture.allOf()))));
+        leader.watch(unconfirmed ->
+            BackgroundFailureLogger.watch(
+                loop,
+                "read the leader",
+                first
+                    .thenCombine(version.get(), (before, now) -> now > before)
+                    .thenCompose(led ->
+                        led && !namesReleased.get()
+                            ? StoreClaims.of(environment)
+                                .endMaintenance(new ComponentId("tables", job.name))
+                            : CompletableFuture.allOf()))));
   }
 
   /** Hands the tables over to {@code cluster}, which closes them through {@code store}. */
@@ -222,23 +220,20 @@ public final class ParameterNode {
         StoreClaims.of(environment).claim(new ComponentId("tables", training.job()));
     ParameterNode node =
         claim.during(() -> new ParameterNode(environment, training, options, leader, claim));
-    node.loop.execute(
-        () ->
-            node.host
-                .filter(any -> !claim.isForMaintenance())
-                .ifPresent(
-                    driver -> {
-                      node.messenger.serve(driver);
-                      driver.begin();
-                    }));
+    node.loop.execute(() ->
+        node.host
+            .filter(any -> !claim.isForMaintenance())
+            .ifPresent(driver -> {
+              node.messenger.serve(driver);
+              driver.begin();
+            }));
     Registration ending = ClosingStage.COMPONENTS.add(environment, node::close);
     node.registrations.add(
         Admin.of(environment).register("tables", node.job.name, node.operations));
-    node.ended.whenComplete(
-        (done, never) -> {
-          ending.close();
-          claim.end().close();
-        });
+    node.ended.whenComplete((done, never) -> {
+      ending.close();
+      claim.end().close();
+    });
     return node;
   }
 
@@ -301,18 +296,11 @@ public final class ParameterNode {
       String name = job.table(table).table.name();
       if (!leader.hasStored(name)) {
         all =
-            all.thenCompose(
-                done ->
-                    new RowImport(
-                            job, table, step, next.getValue(), loop, messenger, plans, files())
-                        .begin()
-                        .thenAccept(
-                            rows ->
-                                log.info(
-                                    "rows imported job={} table={} rows={}",
-                                    job.name,
-                                    name,
-                                    rows)));
+            all.thenCompose(done ->
+                new RowImport(job, table, step, next.getValue(), loop, messenger, plans, files())
+                    .begin()
+                    .thenAccept(rows ->
+                        log.info("rows imported job={} table={} rows={}", job.name, name, rows)));
       }
     }
     return all;
@@ -327,13 +315,12 @@ public final class ParameterNode {
   public CompletableFuture<Long> exportRows(ParameterTable table, OutputStream out) {
     int index = job.indexOf(table);
     Objects.requireNonNull(out, "out");
-    return call(
-        () -> {
-          plans.markUsed();
-          return standby.isEmpty() || (leadership.current().isPresent() && plans.routes().isOpen())
-              ? exportAsLeader(index, out)
-              : standby.get().job().thenCompose(state -> export(state, index, out));
-        });
+    return call(() -> {
+      plans.markUsed();
+      return standby.isEmpty() || (leadership.current().isPresent() && plans.routes().isOpen())
+          ? exportAsLeader(index, out)
+          : standby.get().job().thenCompose(state -> export(state, index, out));
+    });
   }
 
   /** The version of an ended job needs no hold, so any node can export it. */
@@ -373,12 +360,11 @@ public final class ParameterNode {
   /** Restores the rows of the newest checkpoint on the nodes. */
   public CompletableFuture<Optional<TrainingModel>> serve(long term, CheckpointStore checkpoints) {
     CheckpointStore joint = lead(term, checkpoints, false);
-    return call(
-        () -> {
-          CompletableFuture<Optional<TrainingModel>> served = TrainingModel.newest(joint);
-          standby.ifPresent(own -> own.protect(served));
-          return served;
-        });
+    return call(() -> {
+      CompletableFuture<Optional<TrainingModel>> served = TrainingModel.newest(joint);
+      standby.ifPresent(own -> own.protect(served));
+      return served;
+    });
   }
 
   private <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> work) {
@@ -397,13 +383,12 @@ public final class ParameterNode {
       bus.publish(
               ParameterStore.topic(job.name),
               Message.of(Long.toString(snapshot.step())).withKey("version"))
-          .whenComplete(
-              (receipt, failure) -> {
-                if (failure != null) {
-                  // Readers also poll from time to time.
-                  log.debug("version not announced job={} version={}", job.name, snapshot, failure);
-                }
-              });
+          .whenComplete((receipt, failure) -> {
+            if (failure != null) {
+              // Readers also poll from time to time.
+              log.debug("version not announced job={} version={}", job.name, snapshot, failure);
+            }
+          });
     }
   }
 
@@ -431,12 +416,11 @@ public final class ParameterNode {
     plans.markUsed();
     long[] own = keys.clone();
     long deadlineNanos = environment.clock().monotonicNanos() + timeout.toNanos();
-    return call(
-        () -> {
-          CompletableFuture<Lookup> result = new CompletableFuture<>();
-          look(index, own, deadlineNanos, result);
-          return result;
-        });
+    return call(() -> {
+      CompletableFuture<Lookup> result = new CompletableFuture<>();
+      look(index, own, deadlineNanos, result);
+      return result;
+    });
   }
 
   private void look(int table, long[] keys, long deadlineNanos, CompletableFuture<Lookup> result) {
@@ -463,14 +447,13 @@ public final class ParameterNode {
             () ->
                 !newest().equals(snapshot)
                     || environment.clock().monotonicNanos() - deadlineNanos >= 0)
-        .whenComplete(
-            (done, failure) -> {
-              if (failure == null) {
-                result.complete(new Lookup(snapshot.step(), values));
-              } else {
-                look(table, keys, deadlineNanos, result);
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure == null) {
+            result.complete(new Lookup(snapshot.step(), values));
+          } else {
+            look(table, keys, deadlineNanos, result);
+          }
+        });
   }
 
   /** The newest version; the leading node knows it first. */
@@ -488,22 +471,19 @@ public final class ParameterNode {
 
   /** Moves this node's rows to others; completes when they have them. */
   public CompletableFuture<Void> leave() {
-    return call(
-        () ->
-            host.map(RowServerDriver::leave)
-                .orElseGet(() -> CompletableFuture.completedFuture(null)));
+    return call(() ->
+        host.map(RowServerDriver::leave).orElseGet(() -> CompletableFuture.completedFuture(null)));
   }
 
   /** Completes once all rows are placed. Thread-safe. */
   public CompletableFuture<Void> ready() {
-    return call(
-        () -> {
-          if (placing.isDone()) {
-            placing = new CompletableFuture<>();
-            awaitPlan();
-          }
-          return placing;
-        });
+    return call(() -> {
+      if (placing.isDone()) {
+        placing = new CompletableFuture<>();
+        awaitPlan();
+      }
+      return placing;
+    });
   }
 
   private void awaitPlan() {
@@ -529,18 +509,17 @@ public final class ParameterNode {
       // The application's instance opens the same services as soon as this method has returned.
       releaseNames();
     }
-    loop.execute(
-        () -> {
-          if (loop.isClosed()) {
-            return;
-          }
-          leadership.close();
-          host.ifPresent(RowServerDriver::close);
-          releaseNames();
-          loop.close();
-          host.ifPresentOrElse(
-              rows -> rows.whenIdle(() -> ended.complete(null)), () -> ended.complete(null));
-        });
+    loop.execute(() -> {
+      if (loop.isClosed()) {
+        return;
+      }
+      leadership.close();
+      host.ifPresent(RowServerDriver::close);
+      releaseNames();
+      loop.close();
+      host.ifPresentOrElse(
+          rows -> rows.whenIdle(() -> ended.complete(null)), () -> ended.complete(null));
+    });
     return ended;
   }
 

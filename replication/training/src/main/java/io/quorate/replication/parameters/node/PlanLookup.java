@@ -89,11 +89,10 @@ final class PlanLookup {
           PAUSE_NANOS,
           () ->
               hello(RowServerStatus.ASKING)
-                  .whenComplete(
-                      (plan, failure) -> {
-                        asking = Optional.empty();
-                        answer.complete(routes);
-                      }));
+                  .whenComplete((plan, failure) -> {
+                    asking = Optional.empty();
+                    answer.complete(routes);
+                  }));
     }
     return asking.get();
   }
@@ -101,13 +100,12 @@ final class PlanLookup {
   /** Requests the newest version; is refused unless it is served, and has at least {@code step}. */
   CompletableFuture<SnapshotId> served(long step) {
     return refresh()
-        .thenApply(
-            now -> {
-              if (!now.isOpen() || now.plan.published().step() < step) {
-                throw new RefusedException(problem(false));
-              }
-              return now.plan.published();
-            });
+        .thenApply(now -> {
+          if (!now.isOpen() || now.plan.published().step() < step) {
+            throw new RefusedException(problem(false));
+          }
+          return now.plan.published();
+        });
   }
 
   /** Reports this node's status to the leader; returns the plan. */
@@ -115,13 +113,10 @@ final class PlanLookup {
     ParameterRequest hello = new ParameterRequest.Hello(job.description(), status);
     return leader
         .ask()
-        .thenCompose(
-            node ->
-                node.map(known -> messenger.ask(known, hello))
-                    .orElseGet(
-                        () ->
-                            CompletableFuture.completedFuture(
-                                new ParameterResponse.Later("no leader"))))
+        .thenCompose(node ->
+            node.map(known -> messenger.ask(known, hello))
+                .orElseGet(() ->
+                    CompletableFuture.completedFuture(new ParameterResponse.Later("no leader"))))
         .thenApply(this::follow);
   }
 

@@ -281,18 +281,17 @@ public final class RowClient {
       Arrays.setAll(some, i -> keys[places[i]]);
       messenger
           .ask(node, question(some))
-          .whenComplete(
-              (answer, failure) -> {
-                if (accept(answer, places)) {
-                  completed(places.length);
-                } else if (answer instanceof ParameterResponse.Refused refused) {
-                  refused(refused.reason());
-                } else if (answer instanceof ParameterResponse.Over) {
-                  over();
-                } else {
-                  again(places);
-                }
-              });
+          .whenComplete((answer, failure) -> {
+            if (accept(answer, places)) {
+              completed(places.length);
+            } else if (answer instanceof ParameterResponse.Refused refused) {
+              refused(refused.reason());
+            } else if (answer instanceof ParameterResponse.Over) {
+              over();
+            } else {
+              again(places);
+            }
+          });
     }
   }
 
@@ -346,14 +345,13 @@ public final class RowClient {
         open[slot] = owners.size();
         owners.forEach(node -> byNode.computeIfAbsent(node, key -> new ArrayList<>()).add(slot));
       }
-      byNode.forEach(
-          (node, slots) -> {
-            for (int from = 0; from < slots.size(); ) {
-              int to = gradients.fitting(slots, from, MESSAGE_BYTES);
-              send(routes, node, slots.subList(from, to));
-              from = to;
-            }
-          });
+      byNode.forEach((node, slots) -> {
+        for (int from = 0; from < slots.size(); ) {
+          int to = gradients.fitting(slots, from, MESSAGE_BYTES);
+          send(routes, node, slots.subList(from, to));
+          from = to;
+        }
+      });
     }
 
     private void send(SlotRoutingTable routes, NodeId node, List<Integer> slots) {
@@ -362,28 +360,27 @@ public final class RowClient {
           gradients.question(work.term, routes.epoch, work.step, work.shard, weight, slots);
       messenger
           .ask(node, question)
-          .whenComplete(
-              (answer, failure) -> {
-                if (answer instanceof ParameterResponse.Refused refused) {
-                  refused(refused.reason());
-                  return;
-                }
-                IntStream.Builder once = IntStream.builder();
-                for (int i = 0; i < now.length; i++) {
-                  int slot = slots.get(i);
-                  if (attempts[slot] != now[i]) {
-                    // Another attempt is running.
-                    continue;
-                  }
-                  if (!(answer instanceof ParameterResponse.Taken)) {
-                    attempts[slot]++;
-                    once.add(slot);
-                  } else if (--open[slot] == 0) {
-                    completed(1);
-                  }
-                }
-                again(once.build().toArray());
-              });
+          .whenComplete((answer, failure) -> {
+            if (answer instanceof ParameterResponse.Refused refused) {
+              refused(refused.reason());
+              return;
+            }
+            IntStream.Builder once = IntStream.builder();
+            for (int i = 0; i < now.length; i++) {
+              int slot = slots.get(i);
+              if (attempts[slot] != now[i]) {
+                // Another attempt is running.
+                continue;
+              }
+              if (!(answer instanceof ParameterResponse.Taken)) {
+                attempts[slot]++;
+                once.add(slot);
+              } else if (--open[slot] == 0) {
+                completed(1);
+              }
+            }
+            again(once.build().toArray());
+          });
     }
   }
 }

@@ -75,21 +75,18 @@ final class RowExport {
     }
     messenger
         .ask(source.get(), new ParameterRequest.Scan(snapshot, table, slot, from))
-        .whenComplete(
-            (answer, failure) -> {
-              if (answer instanceof ParameterResponse.Scanned page) {
-                failures = 0;
-                write(() -> lines.write(page.keys(), page.values()));
-                rows += page.keys().length;
-                slot += page.last() ? 1 : 0;
-                from = page.last() ? Long.MIN_VALUE : page.next();
-              } else {
-                again(
-                    source.get()
-                        + ": "
-                        + (failure == null ? answer : FailureInspector.cause(failure)));
-              }
-            });
+        .whenComplete((answer, failure) -> {
+          if (answer instanceof ParameterResponse.Scanned page) {
+            failures = 0;
+            write(() -> lines.write(page.keys(), page.values()));
+            rows += page.keys().length;
+            slot += page.last() ? 1 : 0;
+            from = page.last() ? Long.MIN_VALUE : page.next();
+          } else {
+            again(
+                source.get() + ": " + (failure == null ? answer : FailureInspector.cause(failure)));
+          }
+        });
   }
 
   private void again(String reason) {
@@ -111,15 +108,14 @@ final class RowExport {
   }
 
   private void write(Part part, Runnable then) {
-    thread.execute(
-        () -> {
-          try {
-            part.write();
-            then.run();
-          } catch (IOException | RuntimeException | Error e) {
-            // The user's stream has failed.
-            done.completeExceptionally(e);
-          }
-        });
+    thread.execute(() -> {
+      try {
+        part.write();
+        then.run();
+      } catch (IOException | RuntimeException | Error e) {
+        // The user's stream has failed.
+        done.completeExceptionally(e);
+      }
+    });
   }
 }

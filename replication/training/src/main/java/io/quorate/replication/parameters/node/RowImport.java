@@ -75,41 +75,36 @@ final class RowImport {
   CompletableFuture<Long> begin() {
     plans
         .refresh()
-        .thenAccept(
-            routes -> {
-              epoch = routes.epoch;
-              rows = 0;
-              read(true);
-            });
+        .thenAccept(routes -> {
+          epoch = routes.epoch;
+          rows = 0;
+          read(true);
+        });
     return done;
   }
 
   private void read(boolean first) {
     int width = job.table(table).width;
-    thread.execute(
-        () -> {
-          try {
-            if (first) {
-              input = new RowCsvCodec.Input(source.call(), width);
-            }
-            RowCsvCodec.Batch batch =
-                input.next(Math.max(1, BATCH_BYTES / (Long.BYTES + Float.BYTES * width)));
-            if (batch.keys().length == 0) {
-              input.close();
-            }
-            loop.execute(() -> hand(batch));
-          } catch (Exception | Error e) {
-            // The user's stream has failed.
-            close();
-            done.completeExceptionally(
-                new TrainingException(
-                    "rows of table "
-                        + job.table(table).table.name()
-                        + ": "
-                        + FailureInspector.text(e),
-                    e));
-          }
-        });
+    thread.execute(() -> {
+      try {
+        if (first) {
+          input = new RowCsvCodec.Input(source.call(), width);
+        }
+        RowCsvCodec.Batch batch =
+            input.next(Math.max(1, BATCH_BYTES / (Long.BYTES + Float.BYTES * width)));
+        if (batch.keys().length == 0) {
+          input.close();
+        }
+        loop.execute(() -> hand(batch));
+      } catch (Exception | Error e) {
+        // The user's stream has failed.
+        close();
+        done.completeExceptionally(
+            new TrainingException(
+                "rows of table " + job.table(table).table.name() + ": " + FailureInspector.text(e),
+                e));
+      }
+    });
   }
 
   private void close() {
@@ -140,28 +135,25 @@ final class RowImport {
       }
     }
     List<CompletableFuture<String>> all = new ArrayList<>();
-    byNode.forEach(
-        (node, places) ->
-            all.add(
-                messenger
-                    .ask(node, question(routes, batch, places))
-                    .handle(
-                        (answer, failure) ->
-                            answer instanceof ParameterResponse.Taken
-                                ? ""
-                                : node + ": " + (failure == null ? answer : failure))));
+    byNode.forEach((node, places) ->
+        all.add(
+            messenger
+                .ask(node, question(routes, batch, places))
+                .handle((answer, failure) ->
+                    answer instanceof ParameterResponse.Taken
+                        ? ""
+                        : node + ": " + (failure == null ? answer : failure))));
     FutureCombinators.values(all)
-        .thenAccept(
-            answers -> {
-              List<String> problems = answers.stream().filter(text -> !text.isEmpty()).toList();
-              if (problems.isEmpty()) {
-                failures = 0;
-                rows += batch.keys().length;
-                read(false);
-              } else {
-                again(batch, problems.toString());
-              }
-            });
+        .thenAccept(answers -> {
+          List<String> problems = answers.stream().filter(text -> !text.isEmpty()).toList();
+          if (problems.isEmpty()) {
+            failures = 0;
+            rows += batch.keys().length;
+            read(false);
+          } else {
+            again(batch, problems.toString());
+          }
+        });
   }
 
   private ParameterRequest question(

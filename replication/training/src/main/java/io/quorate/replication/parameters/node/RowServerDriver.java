@@ -135,12 +135,11 @@ final class RowServerDriver implements ParameterMessenger.Role {
     if (!spoiled && environment.clock().monotonicNanos() - heardNanos < STUCK_NANOS) {
       plans
           .hello(status)
-          .whenComplete(
-              (plan, failure) -> {
-                if (failure == null) {
-                  follow(plan);
-                }
-              });
+          .whenComplete((plan, failure) -> {
+            if (failure == null) {
+              follow(plan);
+            }
+          });
     }
     loop.schedule(HELLO_NANOS, this::begin);
   }
@@ -161,24 +160,22 @@ final class RowServerDriver implements ParameterMessenger.Role {
       return;
     }
     looking = true;
-    run(
-        () -> {
-          usage = rows.usage();
-          RowServerStatus now = rows.status();
-          Map<Integer, NodeId> missing = rows.missing(environment.self());
-          long epoch = rows.epoch();
-          loop.execute(
-              () -> {
-                looking = false;
-                heardNanos = environment.clock().monotonicNanos();
-                status = now;
-                missing.entrySet().stream()
-                    .filter(next -> !copying.contains(next.getKey()))
-                    .limit(SlotCopySource.AT_ONCE - copying.size())
-                    .toList()
-                    .forEach(next -> copy(next.getKey(), next.getValue(), epoch));
-              });
-        });
+    run(() -> {
+      usage = rows.usage();
+      RowServerStatus now = rows.status();
+      Map<Integer, NodeId> missing = rows.missing(environment.self());
+      long epoch = rows.epoch();
+      loop.execute(() -> {
+        looking = false;
+        heardNanos = environment.clock().monotonicNanos();
+        status = now;
+        missing.entrySet().stream()
+            .filter(next -> !copying.contains(next.getKey()))
+            .limit(SlotCopySource.AT_ONCE - copying.size())
+            .toList()
+            .forEach(next -> copy(next.getKey(), next.getValue(), epoch));
+      });
+    });
   }
 
   private void copy(int slot, NodeId source, long epoch) {
@@ -189,17 +186,16 @@ final class RowServerDriver implements ParameterMessenger.Role {
     long term = status.term();
     long ticket = status.ticket();
     copyRest(slot, source, term, epoch, new ByteArrayOutputStream())
-        .whenComplete(
-            (content, failure) -> {
-              copying.remove(slot);
-              if (failure == null) {
-                run(() -> rows.install(term, ticket, content));
-                // Starts the next copy without waiting for the next report.
-                observe();
-              } else {
-                log.debug("slot not copied yet slot={} from={}", slot, source, failure);
-              }
-            });
+        .whenComplete((content, failure) -> {
+          copying.remove(slot);
+          if (failure == null) {
+            run(() -> rows.install(term, ticket, content));
+            // Starts the next copy without waiting for the next report.
+            observe();
+          } else {
+            log.debug("slot not copied yet slot={} from={}", slot, source, failure);
+          }
+        });
   }
 
   private CompletableFuture<byte[]> copyRest(
@@ -209,16 +205,15 @@ final class RowServerDriver implements ParameterMessenger.Role {
     return loop.repeat(
             () -> messenger.ask(source, next),
             RESUMING.after(failure -> plan.term() == term && isSource(source, slot)))
-        .thenCompose(
-            answer -> {
-              if (!(answer instanceof ParameterResponse.Part part)) {
-                return CompletableFuture.failedFuture(new IllegalStateException("" + answer));
-              }
-              content.writeBytes(part.bytes());
-              return content.size() >= part.total()
-                  ? CompletableFuture.completedFuture(content.toByteArray())
-                  : copyRest(slot, source, term, epoch, content);
-            });
+        .thenCompose(answer -> {
+          if (!(answer instanceof ParameterResponse.Part part)) {
+            return CompletableFuture.failedFuture(new IllegalStateException("" + answer));
+          }
+          content.writeBytes(part.bytes());
+          return content.size() >= part.total()
+              ? CompletableFuture.completedFuture(content.toByteArray())
+              : copyRest(slot, source, term, epoch, content);
+        });
   }
 
   private boolean isSource(NodeId node, int slot) {
@@ -234,16 +229,15 @@ final class RowServerDriver implements ParameterMessenger.Role {
       long askedNanos = loop.nowNanos();
       run(() -> reply.accept(part(copy, from, askedNanos)));
     } else {
-      run(
-          () -> {
-            ParameterResponse answer;
-            try {
-              answer = rows.answer(question, from);
-            } catch (MalformedException e) {
-              answer = new ParameterResponse.Refused(e.getMessage());
-            }
-            reply.accept(answer);
-          });
+      run(() -> {
+        ParameterResponse answer;
+        try {
+          answer = rows.answer(question, from);
+        } catch (MalformedException e) {
+          answer = new ParameterResponse.Refused(e.getMessage());
+        }
+        reply.accept(answer);
+      });
     }
   }
 
@@ -266,22 +260,21 @@ final class RowServerDriver implements ParameterMessenger.Role {
     if (closed) {
       return;
     }
-    thread.execute(
-        () -> {
-          if (spoiled) {
-            return;
-          }
-          try {
-            work.run();
-          } catch (RejectedExecutionException e) {
-            // The environment has closed, and so have the rows.
-            return;
-          } catch (RuntimeException | Error e) {
-            log.error("rows dropped job={} reason={}", job.name, FailureInspector.text(e), e);
-            spoiled = true;
-            loop.execute(() -> gaveUp(e));
-          }
-        });
+    thread.execute(() -> {
+      if (spoiled) {
+        return;
+      }
+      try {
+        work.run();
+      } catch (RejectedExecutionException e) {
+        // The environment has closed, and so have the rows.
+        return;
+      } catch (RuntimeException | Error e) {
+        log.error("rows dropped job={} reason={}", job.name, FailureInspector.text(e), e);
+        spoiled = true;
+        loop.execute(() -> gaveUp(e));
+      }
+    });
   }
 
   /**
@@ -291,13 +284,11 @@ final class RowServerDriver implements ParameterMessenger.Role {
   private void gaveUp(Throwable problem) {
     plans
         .leader()
-        .ifPresent(
-            to ->
-                messenger
-                    .ask(to, new ParameterRequest.GaveUp(FailureInspector.text(problem)))
-                    .whenComplete(
-                        (answer, failure) ->
-                            log.debug("leader informed node={} answer={}", to, answer, failure)));
+        .ifPresent(to ->
+            messenger
+                .ask(to, new ParameterRequest.GaveUp(FailureInspector.text(problem)))
+                .whenComplete((answer, failure) ->
+                    log.debug("leader informed node={} answer={}", to, answer, failure)));
     if (!(problem instanceof StorageException)) {
       close();
       return;

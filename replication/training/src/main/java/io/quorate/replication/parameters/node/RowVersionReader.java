@@ -104,12 +104,11 @@ public final class RowVersionReader {
   /** Calls {@code listener} with each version, beginning with the present one if there is one. */
   public Registration listen(Consumer<Long> listener) {
     CompletableFuture<Registration> added = new CompletableFuture<>();
-    scope.execute(
-        () ->
-            added.complete(
-                snapshot.equals(SnapshotId.BEGIN)
-                    ? listeners.add(listener)
-                    : listeners.add(listener, snapshot.step())));
+    scope.execute(() ->
+        added.complete(
+            snapshot.equals(SnapshotId.BEGIN)
+                ? listeners.add(listener)
+                : listeners.add(listener, snapshot.step())));
     return () -> added.thenAccept(Registration::close);
   }
 
@@ -143,14 +142,13 @@ public final class RowVersionReader {
     float[] values = new float[keys.length * width];
     int[] missing =
         IntStream.range(0, keys.length)
-            .filter(
-                i -> {
-                  float[] row = cache.get(table, keys[i]);
-                  if (row != null) {
-                    System.arraycopy(row, 0, values, i * width, width);
-                  }
-                  return row == null;
-                })
+            .filter(i -> {
+              float[] row = cache.get(table, keys[i]);
+              if (row != null) {
+                System.arraycopy(row, 0, values, i * width, width);
+              }
+              return row == null;
+            })
             .toArray();
     SnapshotId now = snapshot;
     if (missing.length == 0) {
@@ -168,19 +166,18 @@ public final class RowVersionReader {
             () ->
                 !plans.routes().plan.isServed(now)
                     || environment.clock().monotonicNanos() - deadlineNanos >= 0)
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                // Another version has replaced this one, so all rows are looked up again.
-                refresh().whenComplete((next, problem) -> look(table, keys, deadlineNanos, result));
-                return;
-              }
-              for (int i = 0; i < missing.length; i++) {
-                System.arraycopy(found, i * width, values, missing[i] * width, width);
-              }
-              keep(table, wanted, found, now);
-              result.complete(new Lookup(now.step(), values));
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null) {
+            // Another version has replaced this one, so all rows are looked up again.
+            refresh().whenComplete((next, problem) -> look(table, keys, deadlineNanos, result));
+            return;
+          }
+          for (int i = 0; i < missing.length; i++) {
+            System.arraycopy(found, i * width, values, missing[i] * width, width);
+          }
+          keep(table, wanted, found, now);
+          result.complete(new Lookup(now.step(), values));
+        });
   }
 
   private void keep(int table, long[] keys, float[] values, SnapshotId version) {
@@ -218,19 +215,18 @@ public final class RowVersionReader {
               t, cache.keys(t), before, next, changed, () -> !plans.routes().plan.isServed(next)));
     }
     FutureCombinators.all(all)
-        .whenComplete(
-            (done, failure) -> {
-              renewing = false;
-              if (failure == null) {
-                goOver(next, changes);
-              } else {
-                // A newer version exists already.
-                log.debug("version not loaded job={} version={}", job.name, next, failure);
-                cache.clear();
-              }
-              late.clear();
-              renew();
-            });
+        .whenComplete((done, failure) -> {
+          renewing = false;
+          if (failure == null) {
+            goOver(next, changes);
+          } else {
+            // A newer version exists already.
+            log.debug("version not loaded job={} version={}", job.name, next, failure);
+            cache.clear();
+          }
+          late.clear();
+          renew();
+        });
   }
 
   private void goOver(SnapshotId next, List<Map<Long, float[]>> changes) {
@@ -239,12 +235,11 @@ public final class RowVersionReader {
       int table = t;
       changes
           .get(t)
-          .forEach(
-              (key, row) -> {
-                if (cache.get(table, key) != null) {
-                  cache.put(table, key, row);
-                }
-              });
+          .forEach((key, row) -> {
+            if (cache.get(table, key) != null) {
+              cache.put(table, key, row);
+            }
+          });
     }
     snapshot = next;
     listeners.tell(next.step());
@@ -252,11 +247,10 @@ public final class RowVersionReader {
 
   /** Closes the reader. Current and later lookups fail. */
   public void close() {
-    scope.execute(
-        () -> {
-          closed = true;
-          subscriptions.forEach(Subscription::close);
-          cache.clear();
-        });
+    scope.execute(() -> {
+      closed = true;
+      subscriptions.forEach(Subscription::close);
+      cache.clear();
+    });
   }
 }

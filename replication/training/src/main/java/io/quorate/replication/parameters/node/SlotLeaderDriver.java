@@ -142,21 +142,20 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     }
     messenger
         .ask(node, new ParameterRequest.Ping())
-        .whenComplete(
-            (answer, failure) -> {
-              pinged.remove(node);
-              // A full queue or a slow handshake is a refusal too, but the process may still run.
-              Throwable cause = FailureInspector.cause(failure);
-              boolean refused =
-                  cause instanceof NotListeningException || cause instanceof NoServiceException;
-              if (!refused) {
-                refusals.remove(node);
-              } else if (refusals.merge(node, 1, Integer::sum) == REFUSALS) {
-                refusals.remove(node);
-                core.gone(node, nowNanos());
-                look();
-              }
-            });
+        .whenComplete((answer, failure) -> {
+          pinged.remove(node);
+          // A full queue or a slow handshake is a refusal too, but the process may still run.
+          Throwable cause = FailureInspector.cause(failure);
+          boolean refused =
+              cause instanceof NotListeningException || cause instanceof NoServiceException;
+          if (!refused) {
+            refusals.remove(node);
+          } else if (refusals.merge(node, 1, Integer::sum) == REFUSALS) {
+            refusals.remove(node);
+            core.gone(node, nowNanos());
+            look();
+          }
+        });
   }
 
   private void look() {
@@ -165,15 +164,14 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
       initialRowsCheck.look(nowNanos());
       initialRowsCheck
           .outcome()
-          .ifPresent(
-              problem -> {
-                if (problem.isEmpty()) {
-                  running.complete(null);
-                } else {
-                  closed = true;
-                  running.completeExceptionally(new TrainingException(problem));
-                }
-              });
+          .ifPresent(problem -> {
+            if (problem.isEmpty()) {
+              running.complete(null);
+            } else {
+              closed = true;
+              running.completeExceptionally(new TrainingException(problem));
+            }
+          });
     }
     if (core.isRunning()) {
       saidNanos = nowNanos();
@@ -238,46 +236,44 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
       all.add(
           messenger
               .ask(member, core.question(snapshot, member))
-              .handle(
-                  (answer, failure) -> {
-                    if (answer instanceof ParameterResponse.Written written) {
-                      return Optional.of(written.slots());
-                    }
-                    busy[0] |= answer instanceof ParameterResponse.Later;
-                    problems.add(member + ": " + reason(answer, failure));
-                    return Optional.empty();
-                  }));
+              .handle((answer, failure) -> {
+                if (answer instanceof ParameterResponse.Written written) {
+                  return Optional.of(written.slots());
+                }
+                busy[0] |= answer instanceof ParameterResponse.Later;
+                problems.add(member + ": " + reason(answer, failure));
+                return Optional.empty();
+              }));
     }
     FutureCombinators.all(all)
-        .thenRun(
-            () -> {
-              BitSet slots = new BitSet();
-              all.forEach(one -> one.join().ifPresent(slots::or));
-              if (!core.problem().isEmpty()) {
-                // The rows may belong to an earlier step by now.
-                done.completeExceptionally(new TrainingException(core.problem()));
-                return;
-              }
-              // Nodes that died meanwhile are excluded.
-              boolean heard = problems.isEmpty() || !core.members().equals(members);
-              if (heard && slots.cardinality() == job.slots) {
-                done.complete(null);
-              } else if (attempts == 1 || closed || nowNanos() - beganNanos > SNAPSHOT_NANOS) {
-                done.completeExceptionally(
-                    new RefusedException(
-                        "rows of snapshot "
-                            + snapshot
-                            + " are not saved, "
-                            + slots.cardinality()
-                            + " of "
-                            + job.slots
-                            + " slots are: "
-                            + problems));
-              } else {
-                int left = busy[0] ? attempts : attempts - 1;
-                loop.schedule(TICK_NANOS, () -> snapshot(snapshot, beganNanos, left, done));
-              }
-            });
+        .thenRun(() -> {
+          BitSet slots = new BitSet();
+          all.forEach(one -> one.join().ifPresent(slots::or));
+          if (!core.problem().isEmpty()) {
+            // The rows may belong to an earlier step by now.
+            done.completeExceptionally(new TrainingException(core.problem()));
+            return;
+          }
+          // Nodes that died meanwhile are excluded.
+          boolean heard = problems.isEmpty() || !core.members().equals(members);
+          if (heard && slots.cardinality() == job.slots) {
+            done.complete(null);
+          } else if (attempts == 1 || closed || nowNanos() - beganNanos > SNAPSHOT_NANOS) {
+            done.completeExceptionally(
+                new RefusedException(
+                    "rows of snapshot "
+                        + snapshot
+                        + " are not saved, "
+                        + slots.cardinality()
+                        + " of "
+                        + job.slots
+                        + " slots are: "
+                        + problems));
+          } else {
+            int left = busy[0] ? attempts : attempts - 1;
+            loop.schedule(TICK_NANOS, () -> snapshot(snapshot, beganNanos, left, done));
+          }
+        });
   }
 
   private static String reason(ParameterResponse answer, Throwable failure) {
@@ -290,11 +286,10 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   }
 
   void published(SnapshotId snapshot) {
-    loop.execute(
-        () -> {
-          core.published(snapshot);
-          announcement.accept(snapshot);
-        });
+    loop.execute(() -> {
+      core.published(snapshot);
+      announcement.accept(snapshot);
+    });
   }
 
   /** The newest version. */

@@ -78,17 +78,16 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
   CompletableFuture<Void> give(List<NodeId> nodes) {
     return driver
         .with(RowServer::filesOfSnapshots)
-        .thenCompose(
-            snapshots -> {
-              CompletableFuture<Void> all = DONE;
-              for (SnapshotId snapshot : snapshots.keySet()) {
-                all =
-                    all.thenCompose(earlier -> driver.with(rows -> rows.slotsOf(snapshot)))
-                        .thenCompose(
-                            own -> new Giving(snapshot, snapshots.get(snapshot), own).run(nodes));
-              }
-              return all;
-            });
+        .thenCompose(snapshots -> {
+          CompletableFuture<Void> all = DONE;
+          for (SnapshotId snapshot : snapshots.keySet()) {
+            all =
+                all.thenCompose(earlier -> driver.with(rows -> rows.slotsOf(snapshot)))
+                    .thenCompose(
+                        own -> new Giving(snapshot, snapshots.get(snapshot), own).run(nodes));
+          }
+          return all;
+        });
   }
 
   /** The hand-over of one snapshot. */
@@ -131,11 +130,10 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
     }
 
     private CompletableFuture<Void> noting(NodeId node, CompletableFuture<Void> step) {
-      return step.exceptionally(
-          failure -> {
-            problem = node + ": " + FailureInspector.reason(failure);
-            return null;
-          });
+      return step.exceptionally(failure -> {
+        problem = node + ": " + FailureInspector.reason(failure);
+        return null;
+      });
     }
 
     private CompletableFuture<Void> giveTo(NodeId node) {
@@ -270,25 +268,22 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
       SnapshotId snapshot, String name, List<String> paths, BitSet slots) {
     return driver
         .with(rows -> rows.merge(snapshot, name))
-        .thenCompose(
-            merge ->
-                scope.<SnapshotMerge>blocking(
-                    disk,
-                    () -> {
-                      try {
-                        merge.write(paths, slots);
-                      } finally {
-                        paths.forEach(storage::delete);
-                      }
-                      return merge;
-                    }))
-        .thenCompose(
-            merge ->
-                driver.with(
-                    rows -> {
-                      merge.install();
-                      return new byte[0];
-                    }));
+        .thenCompose(merge ->
+            scope.<SnapshotMerge>blocking(
+                disk,
+                () -> {
+                  try {
+                    merge.write(paths, slots);
+                  } finally {
+                    paths.forEach(storage::delete);
+                  }
+                  return merge;
+                }))
+        .thenCompose(merge ->
+            driver.with(rows -> {
+              merge.install();
+              return new byte[0];
+            }));
   }
 
   @Override

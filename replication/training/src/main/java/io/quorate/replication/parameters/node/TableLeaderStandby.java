@@ -217,12 +217,9 @@ final class TableLeaderStandby {
     return JobStoreRegistry.of(cluster.environment())
         .named(job.master().store())
         .map(entry -> (CheckpointStore) entry.store())
-        .orElseThrow(
-            () ->
-                new RefusedException(
-                    "open the checkpoint store of job "
-                        + tables.job
-                        + " on this node, or call serve"));
+        .orElseThrow(() ->
+            new RefusedException(
+                "open the checkpoint store of job " + tables.job + " on this node, or call serve"));
   }
 
   private CompletableFuture<Void> campaign(
@@ -238,11 +235,10 @@ final class TableLeaderStandby {
                     : snapshotsIn(store)
                         .thenCompose(snapshots -> takeOver(missed, token.getAsLong(), snapshots)),
             scope::finish)
-        .whenComplete(
-            (done, failure) -> {
-              listening.close();
-              election.close();
-            });
+        .whenComplete((done, failure) -> {
+          listening.close();
+          election.close();
+        });
   }
 
   private CompletableFuture<Snapshots> snapshotsIn(CheckpointStore store) {
@@ -266,12 +262,11 @@ final class TableLeaderStandby {
         saved.orElseThrow(() -> new RefusedException("job " + tables.job + " was dropped"));
     return StateShardCodec.newestOf(store, tables.job)
         .exceptionally(withoutQuorum -> Optional.empty())
-        .thenCompose(
-            found ->
-                found
-                    .filter(info -> info.step() >= recorded.step())
-                    .map(CompletableFuture::completedFuture)
-                    .orElseGet(() -> store.fetch(recorded.id())));
+        .thenCompose(found ->
+            found
+                .filter(info -> info.step() >= recorded.step())
+                .map(CompletableFuture::completedFuture)
+                .orElseGet(() -> store.fetch(recorded.id())));
   }
 
   private CompletableFuture<Void> takeOver(

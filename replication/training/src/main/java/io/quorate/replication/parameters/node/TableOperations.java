@@ -96,17 +96,16 @@ final class TableOperations implements Operable {
 
   @Override
   public CompletableFuture<Report> report() {
-    return scope.call(
-        () ->
-            CompletableFuture.completedFuture(
-                Report.of("members", members())
-                    .with("ready", isReady() && outage.get().isEmpty())
-                    .with("caughtUp", Optional.of(isReady()).filter(hasRows -> hasRows))
-                    .with("problem", outage.get())
-                    .with("leader", plans.leader())
-                    .with(
-                        "rows",
-                        host.map(RowServerDriver::usage).orElse(RowServerDriver.NO_ROWS).rows())));
+    return scope.call(() ->
+        CompletableFuture.completedFuture(
+            Report.of("members", members())
+                .with("ready", isReady() && outage.get().isEmpty())
+                .with("caughtUp", Optional.of(isReady()).filter(hasRows -> hasRows))
+                .with("problem", outage.get())
+                .with("leader", plans.leader())
+                .with(
+                    "rows",
+                    host.map(RowServerDriver::usage).orElse(RowServerDriver.NO_ROWS).rows())));
   }
 
   private Collection<NodeId> members() {
@@ -142,11 +141,10 @@ final class TableOperations implements Operable {
   }
 
   private CompletableFuture<Handoff> moveTo(List<ListedNode> nodes, List<NodeId> former) {
-    return scope.call(
-        () -> {
-          decommission.beginFrom(former);
-          return decommission.await(StoreNodeListCodec.idsOf(nodes));
-        });
+    return scope.call(() -> {
+      decommission.beginFrom(former);
+      return decommission.await(StoreNodeListCodec.idsOf(nodes));
+    });
   }
 
   /** The rows of a running job move first, so that no later snapshot has rows on this node. */

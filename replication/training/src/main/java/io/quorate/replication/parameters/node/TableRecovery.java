@@ -88,9 +88,8 @@ final class TableRecovery implements Recoverable {
     SortedMap<String, StorageFile> files = new TreeMap<>();
     Runnable close = () -> files.values().forEach(StorageFile::close);
     try {
-      snapshots.forEach(
-          snapshot ->
-              snapshot.paths.forEach(path -> files.computeIfAbsent(path, storage::openToRead)));
+      snapshots.forEach(snapshot ->
+          snapshot.paths.forEach(path -> files.computeIfAbsent(path, storage::openToRead)));
     } catch (StorageException e) {
       close.run();
       throw e;
@@ -148,13 +147,12 @@ final class TableRecovery implements Recoverable {
   /** With the argument {@code idle}, refuses while a leader would continue with its own rows. */
   @Override
   public CompletableFuture<Long> count(Report arguments) {
-    return scope.call(
-        () -> {
-          if (arguments.flag("idle")) {
-            requireIdle();
-          }
-          return driver.with(rows -> (long) rows.filesOfSnapshots().size());
-        });
+    return scope.call(() -> {
+      if (arguments.flag("idle")) {
+        requireIdle();
+      }
+      return driver.with(rows -> (long) rows.filesOfSnapshots().size());
+    });
   }
 
   private void requireIdle() {
@@ -174,11 +172,10 @@ final class TableRecovery implements Recoverable {
 
   @Override
   public CompletableFuture<?> clear(Report arguments) {
-    return scope.call(
-        () -> {
-          requireIdle();
-          return driver.with(RowServer::deleteSnapshots);
-        });
+    return scope.call(() -> {
+      requireIdle();
+      return driver.with(RowServer::deleteSnapshots);
+    });
   }
 
   @Override
@@ -194,18 +191,16 @@ final class TableRecovery implements Recoverable {
     List<String> paths = new CopyOnWriteArrayList<>();
     Supplier<CompletableFuture<Void>> tidy =
         () ->
-            blocking(
-                () -> {
-                  paths.forEach(storage::delete);
-                  storage.delete(driver.temporary(name));
-                  return null;
-                });
+            blocking(() -> {
+              paths.forEach(storage::delete);
+              storage.delete(driver.temporary(name));
+              return null;
+            });
     CompletableFuture<Long> merged =
         blocking(() -> read(new DataInputStream(in), name, paths))
-            .thenCompose(
-                snapshots ->
-                    AsyncStepLoops.each(scope, snapshots, snapshot -> merge(snapshot, name))
-                        .thenApply(done -> (long) snapshots.size()));
+            .thenCompose(snapshots ->
+                AsyncStepLoops.each(scope, snapshots, snapshot -> merge(snapshot, name))
+                    .thenApply(done -> (long) snapshots.size()));
     return FutureCombinators.endingOnFailure(merged, tidy)
         .thenCompose(count -> tidy.get().thenApply(done -> count));
   }
@@ -250,19 +245,15 @@ final class TableRecovery implements Recoverable {
 
   private CompletableFuture<Void> merge(TableSnapshot snapshot, String name) {
     return with(rows -> rows.merge(snapshot.id, name))
-        .thenCompose(
-            merge ->
-                blocking(
-                    () -> {
-                      merge.write(snapshot.paths, snapshot.slots);
-                      return merge;
-                    }))
-        .thenCompose(
-            merge ->
-                with(
-                    rows -> {
-                      merge.install();
-                      return null;
-                    }));
+        .thenCompose(merge ->
+            blocking(() -> {
+              merge.write(snapshot.paths, snapshot.slots);
+              return merge;
+            }))
+        .thenCompose(merge ->
+            with(rows -> {
+              merge.install();
+              return null;
+            }));
   }
 }

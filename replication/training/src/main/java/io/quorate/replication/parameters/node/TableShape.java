@@ -27,16 +27,15 @@ public record TableShape(String directory, RowLayout layout) {
     List<RowLayout.Table> tables = new ArrayList<>();
     shared
         .numbers()
-        .forEach(
-            (key, value) -> {
-              if (key.startsWith(TABLE)) {
-                tables.add(
-                    new RowLayout.Table(
-                        key.substring(key.lastIndexOf(' ') + 1),
-                        (int) (value >> Integer.SIZE),
-                        value.intValue()));
-              }
-            });
+        .forEach((key, value) -> {
+          if (key.startsWith(TABLE)) {
+            tables.add(
+                new RowLayout.Table(
+                    key.substring(key.lastIndexOf(' ') + 1),
+                    (int) (value >> Integer.SIZE),
+                    value.intValue()));
+          }
+        });
     return new TableShape(
         shared.directory(),
         new RowLayout((int) shared.get("slots", 0), (int) shared.get("shards", 0), tables));

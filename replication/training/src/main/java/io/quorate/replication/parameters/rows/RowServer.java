@@ -363,11 +363,10 @@ public final class RowServer {
     missing.andNot(complete());
     if (base.equals(SnapshotId.BEGIN)) {
       missing.stream()
-          .forEach(
-              s -> {
-                slots[s] = newSlot(s);
-                slots[s].complete(0, new long[job.shards], new TreeMap<>());
-              });
+          .forEach(s -> {
+            slots[s] = newSlot(s);
+            slots[s].complete(0, new long[job.shards], new TreeMap<>());
+          });
       return;
     }
     missing.and(files.slots(base));

@@ -124,9 +124,8 @@ final class SnapshotFileStore {
                     + snapshot.before().get()));
       }
     }
-    unusable.forEach(
-        (id, found) ->
-            log.warn("rows unusable, files kept job={} reason={}", job.name, found.problem()));
+    unusable.forEach((id, found) ->
+        log.warn("rows unusable, files kept job={} reason={}", job.name, found.problem()));
   }
 
   /** The directory of the files of {@code job}. */
@@ -463,21 +462,19 @@ final class SnapshotFileStore {
               .filter(slot.tables[0]::isNewest)
               .filter(base -> slots(base).get(slot.number))
               .isEmpty();
-      write(
-          () -> {
-            out.writeByte(1);
-            format.write(out, slot, whole);
-          });
+      write(() -> {
+        out.writeByte(1);
+        format.write(out, slot, whole);
+      });
       slots.set(slot.number);
     }
 
     /** Ends the file; {@link #makeDurable} comes next. */
     void end() {
-      write(
-          () -> {
-            out.writeByte(0);
-            out.writeInt((int) crc.getValue());
-          });
+      write(() -> {
+        out.writeByte(0);
+        out.writeInt((int) crc.getValue());
+      });
       output.flush();
     }
 

@@ -121,17 +121,16 @@ final class SnapshotSaver {
       return;
     }
     forced.add(whole.id());
-    disk.execute(
-        () -> {
-          Optional<StorageException> problem = Optional.empty();
-          try {
-            whole.makeDurable();
-          } catch (StorageException e) {
-            problem = Optional.of(e);
-          }
-          Optional<StorageException> found = problem;
-          rows.execute(() -> forced(whole, found));
-        });
+    disk.execute(() -> {
+      Optional<StorageException> problem = Optional.empty();
+      try {
+        whole.makeDurable();
+      } catch (StorageException e) {
+        problem = Optional.of(e);
+      }
+      Optional<StorageException> found = problem;
+      rows.execute(() -> forced(whole, found));
+    });
   }
 
   private void forced(SnapshotFileStore.Writer whole, Optional<StorageException> problem) {

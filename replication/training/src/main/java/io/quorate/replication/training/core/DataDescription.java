@@ -46,13 +46,12 @@ public final class DataDescription {
     ours.remove(RUN);
     pinned(here).keySet().forEach(name -> theirs.putIfAbsent(name + "=", "0"));
     pinned(there).keySet().forEach(name -> ours.putIfAbsent(name + "=", "0"));
-    ours.forEach(
-        (name, own) -> {
-          String other = theirs.getOrDefault(name, own);
-          if (!other.equals(own)) {
-            found.add(name + other + " there, " + name + own + " here");
-          }
-        });
+    ours.forEach((name, own) -> {
+      String other = theirs.getOrDefault(name, own);
+      if (!other.equals(own)) {
+        found.add(name + other + " there, " + name + own + " here");
+      }
+    });
     return String.join("; ", found);
   }
 
@@ -85,12 +84,11 @@ public final class DataDescription {
   public static Map<String, String> pinned(String text) {
     Map<String, String> pinned = new TreeMap<>();
     settings(text)
-        .forEach(
-            (name, value) -> {
-              if (name.startsWith(PINNED)) {
-                pinned.put(name.substring(0, name.length() - 1), value);
-              }
-            });
+        .forEach((name, value) -> {
+          if (name.startsWith(PINNED)) {
+            pinned.put(name.substring(0, name.length() - 1), value);
+          }
+        });
     return pinned;
   }
 

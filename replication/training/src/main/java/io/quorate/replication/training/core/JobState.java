@@ -169,11 +169,10 @@ public record JobState(
     boolean isFreshRetry =
         phase == Phase.ACTIVE
             && previous
-                .filter(
-                    before ->
-                        before.phase == Phase.FAILED
-                            && before.plan.run == plan.run
-                            && before.step() == step())
+                .filter(before ->
+                    before.phase == Phase.FAILED
+                        && before.plan.run == plan.run
+                        && before.step() == step())
                 .isPresent();
     return isFreshRetry && next.participants.size() == 1 && nodes.participants.size() > 1
         ? rest.with(Phase.FAILED, "the other nodes of its retry have left the cluster")

@@ -49,10 +49,9 @@ public final class JobStateCodec {
     out.bool(state.checkpoint().isPresent());
     state
         .checkpoint()
-        .ifPresent(
-            saved ->
-                StoreNodeListCodec.write(
-                    out.text(saved.id().toString()).varint(saved.step()), saved.holders()));
+        .ifPresent(saved ->
+            StoreNodeListCodec.write(
+                out.text(saved.id().toString()).varint(saved.step()), saved.holders()));
     out.text(state.note());
   }
 

@@ -135,13 +135,12 @@ final class LockStepScheduler extends TrainingStepScheduler {
     boolean checkpoint = stateful && isAnchor(state.step() + 1);
     return assignments
         .assign(worker, lane, term, state.step(), fairShare, nowNanos)
-        .map(
-            given -> {
-              given.slow().ifPresent(tally::copyStarted);
-              long round = phase == Phase.HOLDING ? reduction : 0;
-              boolean chained = round > 0 && settings.order().chained();
-              return new Task(given.work(), state.step(), checkpoint, exact, round, chained);
-            });
+        .map(given -> {
+          given.slow().ifPresent(tally::copyStarted);
+          long round = phase == Phase.HOLDING ? reduction : 0;
+          boolean chained = round > 0 && settings.order().chained();
+          return new Task(given.work(), state.step(), checkpoint, exact, round, chained);
+        });
   }
 
   /** Divides the shards for a round among the workers; returns false if there can be none. */

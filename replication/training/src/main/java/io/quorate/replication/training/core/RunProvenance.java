@@ -36,12 +36,11 @@ public record RunProvenance(Map<String, String> entries) {
 
   public Map<String, String> preprocessing() {
     Map<String, String> values = new TreeMap<>();
-    entries.forEach(
-        (key, value) -> {
-          if (key.startsWith(PREPROCESSING)) {
-            values.put(key.substring(PREPROCESSING.length()), value);
-          }
-        });
+    entries.forEach((key, value) -> {
+      if (key.startsWith(PREPROCESSING)) {
+        values.put(key.substring(PREPROCESSING.length()), value);
+      }
+    });
     return Collections.unmodifiableMap(values);
   }
 

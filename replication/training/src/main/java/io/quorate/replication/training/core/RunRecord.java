@@ -104,11 +104,10 @@ public record RunRecord(List<NodeId> nodes, List<Request> requests, Optional<Dec
    */
   public Optional<RunInputs> inputsOf(JobState state) {
     return decision
-        .filter(
-            last ->
-                last.attempt <= state.attempt()
-                    && last.plan.run() == state.plan().run()
-                    && last.plan.steps() == state.plan().steps())
+        .filter(last ->
+            last.attempt <= state.attempt()
+                && last.plan.run() == state.plan().run()
+                && last.plan.steps() == state.plan().steps())
         .flatMap(Decision::inputs);
   }
 

@@ -118,11 +118,10 @@ final class ShardAssignmentTable {
   /** Postpones the copies of the work that {@code worker} has now. */
   void postponeCopies(NodeId worker, long nanos) {
     for (Shard shard : shards) {
-      shard.attempts.replaceAll(
-          a ->
-              a.worker().equals(worker)
-                  ? new Attempt(worker, a.work(), a.assignedNanos(), a.beganNanos() + nanos)
-                  : a);
+      shard.attempts.replaceAll(a ->
+          a.worker().equals(worker)
+              ? new Attempt(worker, a.work(), a.assignedNanos(), a.beganNanos() + nanos)
+              : a);
     }
   }
 
@@ -212,15 +211,14 @@ final class ShardAssignmentTable {
   Optional<Assigned> assign(
       NodeId worker, int lane, long term, long step, int fairShare, long nowNanos) {
     Optional<Integer> chosen = choose(worker, fairShare, nowNanos);
-    return chosen.map(
-        index -> {
-          Shard shard = shards[index];
-          Optional<NodeId> slow = shard.attempts.stream().map(Attempt::worker).findFirst();
-          Work work = new Work(term, step, index, shard.begun++, lane);
-          shard.owner = Optional.of(worker);
-          shard.attempts.add(new Attempt(worker, work, nowNanos, nowNanos));
-          return new Assigned(work, slow);
-        });
+    return chosen.map(index -> {
+      Shard shard = shards[index];
+      Optional<NodeId> slow = shard.attempts.stream().map(Attempt::worker).findFirst();
+      Work work = new Work(term, step, index, shard.begun++, lane);
+      shard.owner = Optional.of(worker);
+      shard.attempts.add(new Attempt(worker, work, nowNanos, nowNanos));
+      return new Assigned(work, slow);
+    });
   }
 
   private Optional<Integer> choose(NodeId worker, int fairShare, long nowNanos) {

@@ -67,12 +67,11 @@ final class BestCheckpointSelector {
 
   /** Finds the best checkpoint of earlier masters, and removes their other pins. */
   void resume() {
-    then(
-        () ->
-            store
-                .list()
-                .thenComposeAsync(this::validateAll, scope)
-                .thenCompose(all -> pinFirst(ranked(all)).thenCompose(done -> unpinLosers(all))));
+    then(() ->
+        store
+            .list()
+            .thenComposeAsync(this::validateAll, scope)
+            .thenCompose(all -> pinFirst(ranked(all)).thenCompose(done -> unpinLosers(all))));
   }
 
   private CompletableFuture<List<Candidate>> validateAll(List<CheckpointInfo> all) {
@@ -121,17 +120,14 @@ final class BestCheckpointSelector {
   private CompletableFuture<Void> pin(CheckpointInfo info) {
     return store
         .pin(info.id(), holder)
-        .exceptionallyCompose(
-            problem -> {
-              if (!(FailureInspector.cause(problem) instanceof IndeterminateException)) {
-                return CompletableFuture.failedFuture(problem);
-              }
-              log.warn(
-                  "pin not confirmed job={} reason={}",
-                  run.job(),
-                  FailureInspector.reason(problem));
-              return done();
-            });
+        .exceptionallyCompose(problem -> {
+          if (!(FailureInspector.cause(problem) instanceof IndeterminateException)) {
+            return CompletableFuture.failedFuture(problem);
+          }
+          log.warn(
+              "pin not confirmed job={} reason={}", run.job(), FailureInspector.reason(problem));
+          return done();
+        });
   }
 
   private CompletableFuture<Void> unpin(CheckpointInfo info) {
@@ -171,13 +167,12 @@ final class BestCheckpointSelector {
       scope.then(unpin(skipped.get()), (done, problem) -> report(problem));
       return;
     }
-    then(
-        () -> {
-          CheckpointInfo next = waiting.orElseThrow();
-          waiting = Optional.empty();
-          return validate(next)
-              .thenCompose(loser -> loser.map(this::unpin).orElseGet(BestCheckpointSelector::done));
-        });
+    then(() -> {
+      CheckpointInfo next = waiting.orElseThrow();
+      waiting = Optional.empty();
+      return validate(next)
+          .thenCompose(loser -> loser.map(this::unpin).orElseGet(BestCheckpointSelector::done));
+    });
   }
 
   /** Compares {@code info} with the best checkpoint, and returns the worse of the two. */
@@ -236,13 +231,12 @@ final class BestCheckpointSelector {
 
   /** The best checkpoint after the validations that are due; fails if none has succeeded. */
   CompletableFuture<Optional<CheckpointInfo>> best() {
-    return idle.thenApply(
-        done -> {
-          if (best.isEmpty() && failure != null) {
-            throw new TrainingException(
-                "no checkpoint could be validated: " + FailureInspector.text(failure), failure);
-          }
-          return best;
-        });
+    return idle.thenApply(done -> {
+      if (best.isEmpty() && failure != null) {
+        throw new TrainingException(
+            "no checkpoint could be validated: " + FailureInspector.text(failure), failure);
+      }
+      return best;
+    });
   }
 }

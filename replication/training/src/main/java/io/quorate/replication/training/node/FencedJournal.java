@@ -59,9 +59,8 @@ final class FencedJournal implements JobJournal {
             tables);
     return write(state -> state.claim(master, tenure.plan))
         .thenCompose(claimed -> ledger.narrowStore())
-        .thenCompose(
-            narrowed ->
-                StateShardCodec.newestOf(dense, tenure.job).exceptionallyCompose(this::explain))
+        .thenCompose(narrowed ->
+            StateShardCodec.newestOf(dense, tenure.job).exceptionallyCompose(this::explain))
         .thenCompose(
             found -> atLeastRecorded(found.filter(info -> run.continuesFrom(info, tables))))
         // Only now may the tables return to the rows of the checkpoint.
@@ -72,12 +71,11 @@ final class FencedJournal implements JobJournal {
   private JobState resumed(JobState state, Optional<CheckpointInfo> found) {
     return state.save(
         tenure.term,
-        found.map(
-            info ->
-                state
-                    .checkpoint()
-                    .filter(saved -> saved.id().equals(info.id()) && saved.step() == info.step())
-                    .orElse(new JobState.Saved(info.id(), info.step(), List.of(self)))));
+        found.map(info ->
+            state
+                .checkpoint()
+                .filter(saved -> saved.id().equals(info.id()) && saved.step() == info.step())
+                .orElse(new JobState.Saved(info.id(), info.step(), List.of(self)))));
   }
 
   /** A newer checkpoint is valid too: its master may have died before recording it. */
@@ -114,30 +112,28 @@ final class FencedJournal implements JobJournal {
     return entry
         .map(own -> own.placement().unreachable(recorded.holders()))
         .orElse(CompletableFuture.completedFuture(List.of()))
-        .thenAccept(
-            absent -> {
-              if (!absent.isEmpty()) {
-                throw new RefusedException(
-                    messagePrefix
-                        + "the checkpoint of step "
-                        + recorded.step()
-                        + " is on "
-                        + absent
-                        + ": open the job there, or remove these nodes from the cluster");
-              }
-            });
+        .thenAccept(absent -> {
+          if (!absent.isEmpty()) {
+            throw new RefusedException(
+                messagePrefix
+                    + "the checkpoint of step "
+                    + recorded.step()
+                    + " is on "
+                    + absent
+                    + ": open the job there, or remove these nodes from the cluster");
+          }
+        });
   }
 
   private CompletableFuture<Void> requireLost(JobState.Saved recorded, Throwable failure) {
     return requireHolders(recorded, "")
-        .thenRun(
-            () -> {
-              log.warn(
-                  "newest checkpoint lost, steps are repeated job={} step={} reason={}",
-                  tenure.job,
-                  recorded.step(),
-                  FailureInspector.reason(failure));
-            });
+        .thenRun(() -> {
+          log.warn(
+              "newest checkpoint lost, steps are repeated job={} step={} reason={}",
+              tenure.job,
+              recorded.step(),
+              FailureInspector.reason(failure));
+        });
   }
 
   @Override
@@ -180,12 +176,11 @@ final class FencedJournal implements JobJournal {
   private CompletableFuture<Void> write(UnaryOperator<JobState> change) {
     return ledger
         .update(tenure.attempt, change)
-        .thenAccept(
-            state -> {
-              if (state.attempt() != tenure.attempt || !state.isLedIn(tenure.term)) {
-                throw new RefusedException(
-                    "the master of term " + tenure.term + " no longer leads job " + tenure.job);
-              }
-            });
+        .thenAccept(state -> {
+          if (state.attempt() != tenure.attempt || !state.isLedIn(tenure.term)) {
+            throw new RefusedException(
+                "the master of term " + tenure.term + " no longer leads job " + tenure.job);
+          }
+        });
   }
 }

@@ -171,13 +171,12 @@ public final class JobDriver implements Lifecycle {
     }
     return cluster
         .listedNodes()
-        .thenCompose(
-            nodes -> {
-              gone.removeAll(StoreNodeListCodec.idsOf(nodes));
-              return ledger
-                  .decide((run, state) -> run.remove(gone))
-                  .thenCompose(pruned -> ledger.update(state -> state.remove(gone)));
-            });
+        .thenCompose(nodes -> {
+          gone.removeAll(StoreNodeListCodec.idsOf(nodes));
+          return ledger
+              .decide((run, state) -> run.remove(gone))
+              .thenCompose(pruned -> ledger.update(state -> state.remove(gone)));
+        });
   }
 
   private void opened(Object done, Throwable failure) {
@@ -266,11 +265,10 @@ public final class JobDriver implements Lifecycle {
     Optional<String> comparedData = dataOf(compared);
     isJoining = true;
     scope.then(
-        ledger.update(
-            now ->
-                ending || now.attempt() == 0 || !now.plan().equals(compared.plan())
-                    ? now
-                    : joined(now, plan)),
+        ledger.update(now ->
+            ending || now.attempt() == 0 || !now.plan().equals(compared.plan())
+                ? now
+                : joined(now, plan)),
         (state, failure) -> {
           isJoining = false;
           if (failure != null) {
@@ -397,12 +395,11 @@ public final class JobDriver implements Lifecycle {
   /** Ends this node's part. */
   @Override
   public void close() {
-    scope.finish(
-        () -> {
-          isClosed = true;
-          successor.ifPresent(JobDriver::close);
-          end(Optional.empty(), null);
-        });
+    scope.finish(() -> {
+      isClosed = true;
+      successor.ifPresent(JobDriver::close);
+      end(Optional.empty(), null);
+    });
   }
 
   private void end(Optional<JobState> state, Throwable failure) {
@@ -456,34 +453,30 @@ public final class JobDriver implements Lifecycle {
   /** The report on the node of the last master. After a restart, it is read from the checkpoint. */
   public CompletableFuture<Optional<TrainingReport>> report() {
     return outcome
-        .thenCompose(
-            finished ->
-                finished
-                    .filter(state -> state.master().node().equals(Optional.of(self)))
-                    .map(state -> reportOf(state).thenApply(Optional::of))
-                    .orElse(CompletableFuture.completedFuture(Optional.empty())))
-        .exceptionallyCompose(
-            failure -> {
-              // An unsaved model exists only in this report.
-              Optional<TrainingReport> unsaved =
-                  roles.flatMap(JobRoleRunner::report).filter(own -> own.saveFailure().isPresent());
-              return unsaved.isPresent()
-                  ? CompletableFuture.completedFuture(unsaved)
-                  : CompletableFuture.failedFuture(failure);
-            });
+        .thenCompose(finished ->
+            finished
+                .filter(state -> state.master().node().equals(Optional.of(self)))
+                .map(state -> reportOf(state).thenApply(Optional::of))
+                .orElse(CompletableFuture.completedFuture(Optional.empty())))
+        .exceptionallyCompose(failure -> {
+          // An unsaved model exists only in this report.
+          Optional<TrainingReport> unsaved =
+              roles.flatMap(JobRoleRunner::report).filter(own -> own.saveFailure().isPresent());
+          return unsaved.isPresent()
+              ? CompletableFuture.completedFuture(unsaved)
+              : CompletableFuture.failedFuture(failure);
+        });
   }
 
   private CompletableFuture<TrainingReport> reportOf(JobState state) {
     return roles
         .flatMap(JobRoleRunner::report)
         .map(CompletableFuture::completedFuture)
-        .orElseGet(
-            () ->
-                model()
-                    .thenApply(
-                        model ->
-                            new TrainingReport(
-                                model.step(), model.parameters(), state.note(), Optional.empty())));
+        .orElseGet(() ->
+            model()
+                .thenApply(model ->
+                    new TrainingReport(
+                        model.step(), model.parameters(), state.note(), Optional.empty())));
   }
 
   /** Reads the last checkpoint of the finished job. */

@@ -132,10 +132,9 @@ final class JobLedger {
     registrations.add(record.watch(changed -> scope.execute(this::refresh)));
     // The node that has granted a request may fail before it has begun the attempt.
     registrations.add(
-        runRecord.watch(
-            changed ->
-                BackgroundFailureLogger.watch(
-                    scope, "read the run of job " + job, decide((same, any) -> same))));
+        runRecord.watch(changed ->
+            BackgroundFailureLogger.watch(
+                scope, "read the run of job " + job, decide((same, any) -> same))));
     registrations.add(
         ClosingStage.STORES.add(
             environment,
@@ -194,12 +193,11 @@ final class JobLedger {
   private String keptVersion(JobState failed) {
     return run.inputsOf(failed)
         .flatMap(inputs -> DataDescription.version(inputs.data()))
-        .map(
-            version ->
-                "; a retry reads version "
-                    + version
-                    + " of the table again, so after a repair of the table begin a new run or a"
-                    + " repetition with MasterBuilder.run")
+        .map(version ->
+            "; a retry reads version "
+                + version
+                + " of the table again, so after a repair of the table begin a new run or a"
+                + " repetition with MasterBuilder.run")
         .orElse("");
   }
 
@@ -254,55 +252,47 @@ final class JobLedger {
   private CompletableFuture<JobState> writeRun(BiFunction<RunRecord, JobState, RunRecord> change) {
     return runRecord
         .read()
-        .thenCompose(
-            found -> {
-              RunRecord before = runOf(found);
-              long version = found.map(AgreedValue.Version::version).orElse(0L);
-              return write(now -> before.pending().map(now::begin).orElse(now))
-                  .thenCompose(
-                      now -> {
-                        RunRecord after =
-                            before.pending().isPresent()
-                                ? before.begun()
-                                : change.apply(before, now);
-                        return after.equals(before)
-                            ? CompletableFuture.completedFuture(now)
-                            : runRecord
-                                .compareAndSet(version, RunRecordCodec.encode(after))
-                                .thenCompose(won -> writeRun(change));
-                      });
-            });
+        .thenCompose(found -> {
+          RunRecord before = runOf(found);
+          long version = found.map(AgreedValue.Version::version).orElse(0L);
+          return write(now -> before.pending().map(now::begin).orElse(now))
+              .thenCompose(now -> {
+                RunRecord after =
+                    before.pending().isPresent() ? before.begun() : change.apply(before, now);
+                return after.equals(before)
+                    ? CompletableFuture.completedFuture(now)
+                    : runRecord
+                        .compareAndSet(version, RunRecordCodec.encode(after))
+                        .thenCompose(won -> writeRun(change));
+              });
+        });
   }
 
   private CompletableFuture<JobState> inTurn(Supplier<CompletableFuture<Records>> access) {
-    return scope.call(
-        () -> {
-          CompletableFuture<JobState> result =
-              last.thenCompose(earlier -> scope.repeat(access, INSISTING))
-                  .thenApplyAsync(this::learn, scope::finish);
-          last = result.handle((done, seenByTheCaller) -> null);
-          return result;
-        });
+    return scope.call(() -> {
+      CompletableFuture<JobState> result =
+          last.thenCompose(earlier -> scope.repeat(access, INSISTING))
+              .thenApplyAsync(this::learn, scope::finish);
+      last = result.handle((done, seenByTheCaller) -> null);
+      return result;
+    });
   }
 
   private CompletableFuture<JobState> write(UnaryOperator<JobState> change) {
     return record
         .read()
-        .thenCompose(
-            found -> {
-              JobState before =
-                  found.map(its -> JobStateCodec.decode(its.value())).orElse(JobState.NONE);
-              JobState after = change.apply(before);
-              if (after.equals(before)) {
-                return CompletableFuture.completedFuture(before);
-              }
-              return record
-                  .compareAndSet(
-                      found.map(AgreedValue.Version::version).orElse(0L),
-                      JobStateCodec.encode(after))
-                  .thenCompose(
-                      won -> won ? CompletableFuture.completedFuture(after) : write(change));
-            });
+        .thenCompose(found -> {
+          JobState before =
+              found.map(its -> JobStateCodec.decode(its.value())).orElse(JobState.NONE);
+          JobState after = change.apply(before);
+          if (after.equals(before)) {
+            return CompletableFuture.completedFuture(before);
+          }
+          return record
+              .compareAndSet(
+                  found.map(AgreedValue.Version::version).orElse(0L), JobStateCodec.encode(after))
+              .thenCompose(won -> won ? CompletableFuture.completedFuture(after) : write(change));
+        });
   }
 
   private JobState learn(Records read) {
@@ -329,11 +319,8 @@ final class JobLedger {
         () ->
             JobStoreRegistry.of(environment)
                 .named(state.master().store())
-                .map(
-                    store ->
-                        store
-                            .placement()
-                            .narrow(job, state.nodes().participants(), state.excused()))
+                .map(store ->
+                    store.placement().narrow(job, state.nodes().participants(), state.excused()))
                 .orElseGet(CompletableFuture::allOf),
         INSISTING);
   }

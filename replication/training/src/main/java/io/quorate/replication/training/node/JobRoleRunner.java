@@ -142,9 +142,8 @@ final class JobRoleRunner {
     changed =
         changed
             .thenCompose(earlier -> change.get())
-            .handle(
-                (done, failure) ->
-                    failure != null && broken.complete(FailureInspector.cause(failure)));
+            .handle((done, failure) ->
+                failure != null && broken.complete(FailureInspector.cause(failure)));
   }
 
   /** The master goes first, so that it reports no loss of its own worker. */
@@ -169,17 +168,16 @@ final class JobRoleRunner {
 
   /** Starts or stops the master's own worker, after a change of the other workers or members. */
   void adjustOwnWorker() {
-    inTurn(
-        () -> {
-          Optional<WorkerHost> host =
-              master().map(MasterDriver::host).filter(its -> its.isOpen() && !scope.isClosed());
-          mayWorkAlone |= ledger.isOnlyMember();
-          boolean works = host.isPresent() && (mayWorkAlone || host.get().hasOthers());
-          if (host.isEmpty() || works == worker.isPresent()) {
-            return CompletableFuture.allOf();
-          }
-          return works ? startWorker(() -> Optional.of(environment.self()), host) : stopWorker();
-        });
+    inTurn(() -> {
+      Optional<WorkerHost> host =
+          master().map(MasterDriver::host).filter(its -> its.isOpen() && !scope.isClosed());
+      mayWorkAlone |= ledger.isOnlyMember();
+      boolean works = host.isPresent() && (mayWorkAlone || host.get().hasOthers());
+      if (host.isEmpty() || works == worker.isPresent()) {
+        return CompletableFuture.allOf();
+      }
+      return works ? startWorker(() -> Optional.of(environment.self()), host) : stopWorker();
+    });
   }
 
   private CompletableFuture<Void> startWorker(
@@ -244,9 +242,8 @@ final class JobRoleRunner {
       report = Optional.of(result);
       return result
           .saveFailure()
-          .map(
-              reason ->
-                  journal.report(Phase.FAILED, "its last checkpoint was not saved: " + reason))
+          .map(reason ->
+              journal.report(Phase.FAILED, "its last checkpoint was not saved: " + reason))
           .orElseGet(() -> journal.report(Phase.SUCCEEDED, result.digest()));
     } else if (failure instanceof TrainingException) {
       return journal.report(Phase.FAILED, FailureInspector.reason(failure));
@@ -291,19 +288,14 @@ final class JobRoleRunner {
     scope.close();
     listening.close();
     return changed
-        .thenCompose(
-            earlier ->
-                leading
-                    .filter(any -> saving)
-                    .map(this::suspend)
-                    .orElseGet(CompletableFuture::allOf))
+        .thenCompose(earlier ->
+            leading.filter(any -> saving).map(this::suspend).orElseGet(CompletableFuture::allOf))
         .thenCompose(saved -> stopRole())
-        .thenCompose(
-            stopped ->
-                within(
-                    scope,
-                    RECORD_NANOS,
-                    election.map(Lifecycle::shutdown).orElseGet(CompletableFuture::allOf)));
+        .thenCompose(stopped ->
+            within(
+                scope,
+                RECORD_NANOS,
+                election.map(Lifecycle::shutdown).orElseGet(CompletableFuture::allOf)));
   }
 
   private CompletableFuture<Void> suspend(Leading master) {
@@ -314,11 +306,10 @@ final class JobRoleRunner {
         master
             .driver
             .suspend()
-            .thenCompose(
-                hadEnded ->
-                    hadEnded
-                        ? within(scope, RECORD_NANOS, master.recorded)
-                        : CompletableFuture.allOf()));
+            .thenCompose(hadEnded ->
+                hadEnded
+                    ? within(scope, RECORD_NANOS, master.recorded)
+                    : CompletableFuture.allOf()));
   }
 
   /** Completes on the loop when {@code work} has ended in any way, or after {@code nanos}. */

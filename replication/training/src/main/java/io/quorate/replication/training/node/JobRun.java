@@ -37,10 +37,8 @@ public record JobRun(String job, long number, long steps) {
   /** The checkpoint from which this run continues; empty if it begins at step 0. */
   CompletableFuture<Optional<CheckpointInfo>> newest(CheckpointStore store) {
     return StateShardCodec.newestOf(store, job)
-        .thenApply(
-            found ->
-                found.filter(
-                    info -> continuesFrom(info, store instanceof ScheduledCheckpointStore)));
+        .thenApply(found ->
+            found.filter(info -> continuesFrom(info, store instanceof ScheduledCheckpointStore)));
   }
 
   boolean continuesFrom(CheckpointInfo checkpoint, boolean tables) {

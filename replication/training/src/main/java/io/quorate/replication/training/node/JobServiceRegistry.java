@@ -67,12 +67,11 @@ final class JobServiceRegistry {
     String service = TrainingMessage.service(options);
     CompletableFuture<Void> free = new CompletableFuture<>();
     leaving.put(service, free);
-    free.whenComplete(
-        (left, failure) -> {
-          synchronized (this) {
-            leaving.remove(service, free);
-          }
-        });
+    free.whenComplete((left, failure) -> {
+      synchronized (this) {
+        leaving.remove(service, free);
+      }
+    });
     return free;
   }
 }

@@ -131,14 +131,13 @@ public final class MasterDriver {
     this.plan = plan;
     this.best =
         plan.validation()
-            .map(
-                validation ->
-                    new BestCheckpointSelector(
-                        loop,
-                        environment.blockingExecutor("training-validate-" + options.job()),
-                        plan.checkpoints().orElseThrow(),
-                        plan.run(),
-                        validation));
+            .map(validation ->
+                new BestCheckpointSelector(
+                    loop,
+                    environment.blockingExecutor("training-validate-" + options.job()),
+                    plan.checkpoints().orElseThrow(),
+                    plan.run(),
+                    validation));
     best.ifPresent(keeper -> saver.onSaved(keeper::offer));
   }
 
@@ -175,21 +174,20 @@ public final class MasterDriver {
    * @return whether the job is ending anyway, so that its report follows
    */
   CompletableFuture<Boolean> suspend() {
-    return loop.call(
-        () -> {
-          if (channel == null) {
-            return CompletableFuture.completedFuture(false);
-          }
-          if (finishing || completed.isPresent() || report.isDone()) {
-            return ended().thenApply(over -> true);
-          }
-          // Finishing between two anchors would round the residuals, and so change the bits.
-          MasterCore.Input stop =
-              options.codec().isStateful()
-                  ? new MasterCore.Checkpoint(1)
-                  : new MasterCore.Finish(nowNanos());
-          return suspension.begin(() -> step(stop)).thenApply(saved -> false);
-        });
+    return loop.call(() -> {
+      if (channel == null) {
+        return CompletableFuture.completedFuture(false);
+      }
+      if (finishing || completed.isPresent() || report.isDone()) {
+        return ended().thenApply(over -> true);
+      }
+      // Finishing between two anchors would round the residuals, and so change the bits.
+      MasterCore.Input stop =
+          options.codec().isStateful()
+              ? new MasterCore.Checkpoint(1)
+              : new MasterCore.Finish(nowNanos());
+      return suspension.begin(() -> step(stop)).thenApply(saved -> false);
+    });
   }
 
   /** Completes or fails with the job. */
@@ -223,13 +221,12 @@ public final class MasterDriver {
 
   /** Ends the job early. Thread-safe. */
   public void finish() {
-    loop.execute(
-        () -> {
-          finishing = true;
-          if (core != null && channel != null) {
-            step(new MasterCore.Finish(nowNanos()));
-          }
-        });
+    loop.execute(() -> {
+      finishing = true;
+      if (core != null && channel != null) {
+        step(new MasterCore.Finish(nowNanos()));
+      }
+    });
   }
 
   /** Completes once the state is loaded and workers can join. */
@@ -241,23 +238,21 @@ public final class MasterDriver {
   public CompletableFuture<Void> outcome() {
     return ReplyFuture.ofEnd(
         environment,
-        report.handle(
-            (result, failure) -> {
-              if (failure != null && !closed.equals(failure)) {
-                throw new CompletionException(failure);
-              }
-              return null;
-            }));
+        report.handle((result, failure) -> {
+          if (failure != null && !closed.equals(failure)) {
+            throw new CompletionException(failure);
+          }
+          return null;
+        }));
   }
 
   /** Stops leading the job, and completes once its service is free. Thread-safe. */
   public CompletableFuture<Void> close() {
     CompletableFuture<Void> free = JobServiceRegistry.of(environment).leave(options);
-    loop.execute(
-        () -> {
-          stop(closed);
-          free.complete(null);
-        });
+    loop.execute(() -> {
+      stop(closed);
+      free.complete(null);
+    });
     return ReplyFuture.of(environment, free);
   }
 

@@ -246,14 +246,13 @@ final class MasterLink {
   private CompletableFuture<String> prepare(String jobData) {
     return new DataReader(scope, dataThread, options.limits().maxFailures())
         .read(() -> data.prepare(jobData))
-        .exceptionally(
-            failure -> {
-              throw new RejectedWorkerException(
-                  "the data of the job, with "
-                      + DataDescription.pinned(jobData)
-                      + ", cannot be opened: "
-                      + FailureInspector.text(FailureInspector.cause(failure)));
-            });
+        .exceptionally(failure -> {
+          throw new RejectedWorkerException(
+              "the data of the job, with "
+                  + DataDescription.pinned(jobData)
+                  + ", cannot be opened: "
+                  + FailureInspector.text(FailureInspector.cause(failure)));
+        });
   }
 
   private CompletableFuture<TrainingMessage> joinWithData(NodeId master, String description) {
@@ -300,16 +299,14 @@ final class MasterLink {
   private CompletableFuture<Void> offer() {
     boolean replicates = AllReduceMembership.isPossible(options, parameters);
     return ask(new PeerMessage.Offer(term, sender.advertised(), replicates))
-        .handle(
-            (answer, failure) -> {
-              offered = answer instanceof TrainingMessage.Taken;
-              // A master of 0.3.0 refuses replicas. After a lost answer, the worker joins again.
-              if (failure != null
-                  && !(FailureInspector.cause(failure) instanceof RefusedException)) {
-                leave();
-              }
-              return null;
-            });
+        .handle((answer, failure) -> {
+          offered = answer instanceof TrainingMessage.Taken;
+          // A master of 0.3.0 refuses replicas. After a lost answer, the worker joins again.
+          if (failure != null && !(FailureInspector.cause(failure) instanceof RefusedException)) {
+            leave();
+          }
+          return null;
+        });
   }
 
   /** Hands over the residuals, and tells the master, if there is one, that this worker stops. */
@@ -327,13 +324,12 @@ final class MasterLink {
     if (answer instanceof PeerMessage.Handover wanted) {
       for (TrainingMessage.Work work : wanted.residuals()) {
         all =
-            all.thenCompose(
-                done ->
-                    residuals
-                        .find(work.step(), work.shard())
-                        .map(ShardComputer::dense)
-                        .map(result -> deliver(work, result, () -> true, () -> {}))
-                        .orElseGet(() -> CompletableFuture.completedFuture(false)));
+            all.thenCompose(done ->
+                residuals
+                    .find(work.step(), work.shard())
+                    .map(ShardComputer::dense)
+                    .map(result -> deliver(work, result, () -> true, () -> {}))
+                    .orElseGet(() -> CompletableFuture.completedFuture(false)));
       }
     }
     return all;
@@ -352,21 +348,19 @@ final class MasterLink {
   private CompletableFuture<TrainingMessage> ask(byte[] message) {
     return joinedTo
         .map(master -> ask(master, message))
-        .orElseGet(
-            () ->
-                CompletableFuture.failedFuture(new TrainingException("not connected to a master")));
+        .orElseGet(() ->
+            CompletableFuture.failedFuture(new TrainingException("not connected to a master")));
   }
 
   private CompletableFuture<TrainingMessage> ask(NodeId master, byte[] message) {
     long sentNanos = scope.nowNanos();
     return sender
         .ask(master, message)
-        .thenApply(
-            answer -> {
-              heardNanos = scope.nowNanos();
-              BulkTraffic.measured(environment, master, heardNanos - sentNanos);
-              return answer;
-            });
+        .thenApply(answer -> {
+          heardNanos = scope.nowNanos();
+          BulkTraffic.measured(environment, master, heardNanos - sentNanos);
+          return answer;
+        });
   }
 
   /**
@@ -392,11 +386,10 @@ final class MasterLink {
       CompletableFuture<float[]> arrived =
           supplied
               .map(floats -> take(floats, room))
-              .orElseGet(
-                  () ->
-                      owners.isEmpty()
-                          ? copy(version, inRound, room)
-                          : fetchWaves(version, owners, waves, room));
+              .orElseGet(() ->
+                  owners.isEmpty()
+                      ? copy(version, inRound, room)
+                      : fetchWaves(version, owners, waves, room));
       for (int i = 0; i < count; i++) {
         int slot = i;
         arrived = arrived.thenCompose(before -> fetch(version, 1 + slot, slots[slot]));
@@ -504,9 +497,8 @@ final class MasterLink {
         ? failed
         : sender
             .ask(relay, request)
-            .whenComplete(
-                (answer, failure) ->
-                    Optional.ofNullable(failure).ifPresent(failed::completeExceptionally));
+            .whenComplete((answer, failure) ->
+                Optional.ofNullable(failure).ifPresent(failed::completeExceptionally));
   }
 
   /** Answers another worker's request for a part of this worker's slice. */
@@ -528,14 +520,13 @@ final class MasterLink {
     SharedModel shared = model(fetch.version(), true, Optional.empty());
     return shared
         .wave((int) (last % waves))
-        .thenApply(
-            arrived ->
-                TrainingMessage.Floats.encode(
-                    shared.values(),
-                    fetch.from(),
-                    fetch.count(),
-                    fetch.order(),
-                    sender.channel()::array))
+        .thenApply(arrived ->
+            TrainingMessage.Floats.encode(
+                shared.values(),
+                fetch.from(),
+                fetch.count(),
+                fetch.order(),
+                sender.channel()::array))
         .whenComplete((bytes, failure) -> shared.release());
   }
 
@@ -581,9 +572,8 @@ final class MasterLink {
 
   private CompletableFuture<float[]> take(ByteArraySlice floats, float[] into) {
     return CompletableFuture.<TrainingMessage>completedFuture(new TrainingMessage.Floats(floats))
-        .thenAccept(
-            answer ->
-                TrainingRequestSender.content(answer, Float.BYTES * parameters).toFloats(into, 0))
+        .thenAccept(answer ->
+            TrainingRequestSender.content(answer, Float.BYTES * parameters).toFloats(into, 0))
         .thenApply(copied -> into);
   }
 
@@ -591,9 +581,8 @@ final class MasterLink {
   private CompletableFuture<float[]> copy(long version, boolean inRound, float[] into) {
     return host.filter(any -> inRound)
         .flatMap(master -> master.parameters(version))
-        .map(
-            own ->
-                scope.<float[]>blocking(dataThread, () -> FloatBuffer.wrap(into).put(own).array()))
+        .map(own ->
+            scope.<float[]>blocking(dataThread, () -> FloatBuffer.wrap(into).put(own).array()))
         .orElseGet(() -> fetch(version, 0, into));
   }
 
@@ -621,15 +610,14 @@ final class MasterLink {
       return source
           .apply(
               piece, new TrainingMessage.Fetch(own, version, vector, from, count, order).encode())
-          .thenAccept(
-              answer -> {
-                if (!(answer instanceof TrainingMessage.Floats)) {
-                  throw new OverException("version " + version + " is over");
-                }
-                ByteArraySlice floats = TrainingRequestSender.content(answer, piece.bytes());
-                floats.toFloats(into, from, order);
-                sender.channel().recycle(floats.array());
-              });
+          .thenAccept(answer -> {
+            if (!(answer instanceof TrainingMessage.Floats)) {
+              throw new OverException("version " + version + " is over");
+            }
+            ByteArraySlice floats = TrainingRequestSender.content(answer, piece.bytes());
+            floats.toFloats(into, from, order);
+            sender.channel().recycle(floats.array());
+          });
     };
   }
 
@@ -682,21 +670,19 @@ final class MasterLink {
           if (from + piece.bytes() == total) {
             onSent.run();
           }
-          return asked.thenAccept(
-              answer -> {
-                sender.channel().recycle(message);
-                if (!(answer instanceof TrainingMessage.Taken)) {
-                  throw new OverException("the master no longer wants the result");
-                }
-              });
+          return asked.thenAccept(answer -> {
+            sender.channel().recycle(message);
+            if (!(answer instanceof TrainingMessage.Taken)) {
+              throw new OverException("the master no longer wants the result");
+            }
+          });
         };
     return transfer(uploads, List.of(new RangeCopy.Range(0, total)), wanted, move)
-        .handle(
-            (delivered, failure) -> {
-              if (failure != null && !(FailureInspector.cause(failure) instanceof OverException)) {
-                throw new CompletionException(FailureInspector.cause(failure));
-              }
-              return failure == null;
-            });
+        .handle((delivered, failure) -> {
+          if (failure != null && !(FailureInspector.cause(failure) instanceof OverException)) {
+            throw new CompletionException(FailureInspector.cause(failure));
+          }
+          return failure == null;
+        });
   }
 }

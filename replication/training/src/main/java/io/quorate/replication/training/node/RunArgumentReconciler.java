@@ -256,20 +256,15 @@ final class RunArgumentReconciler {
     if (ledger.state().attempt() > 0) {
       standing.make(
           RunRequest.ofRun(ledger.state().attempt(), arguments.plan().run()),
-          Optional.of(
-              (run, now, starters) ->
-                  run.grant(
-                      now,
-                      starters,
-                      arguments.newRun(now, opener.own()),
-                      Optional.of(opener.own()))));
+          Optional.of((run, now, starters) ->
+              run.grant(
+                  now, starters, arguments.newRun(now, opener.own()), Optional.of(opener.own()))));
     }
     scope.then(
-        ledger.decide(
-            (run, now) ->
-                now.attempt() == 0 || now.plan().run() < arguments.plan().run()
-                    ? run.request(now, self, arguments.newRun(now, opener.own()), opener.own())
-                    : run),
+        ledger.decide((run, now) ->
+            now.attempt() == 0 || now.plan().run() < arguments.plan().run()
+                ? run.request(now, self, arguments.newRun(now, opener.own()), opener.own())
+                : run),
         (state, failure) -> {
           if (failure != null) {
             outcomes.refuse(JobState.NONE, failure);

@@ -68,15 +68,14 @@ final class RunDataOpener {
     }
     return reader
         .read(() -> pin(recorded.get(), settings))
-        .exceptionally(
-            failure -> {
-              throw new TrainingException(
-                  "the data of the job, with "
-                      + DataDescription.pinned(recorded.get().data())
-                      + ", cannot be opened: "
-                      + FailureInspector.text(FailureInspector.cause(failure)),
-                  FailureInspector.cause(failure));
-            });
+        .exceptionally(failure -> {
+          throw new TrainingException(
+              "the data of the job, with "
+                  + DataDescription.pinned(recorded.get().data())
+                  + ", cannot be opened: "
+                  + FailureInspector.text(FailureInspector.cause(failure)),
+              FailureInspector.cause(failure));
+        });
   }
 
   private Opened pin(RunInputs recorded, String settings) throws IOException {

@@ -62,18 +62,17 @@ final class RunRequestPoll {
   private CompletableFuture<Void> ask(NodeId node, Survey survey) {
     long askedNanos = scope.nowNanos();
     return reportOf(node)
-        .thenAccept(
-            report -> {
-              if (report.isPresent()) {
-                unreachableSinceNanos.remove(node);
-                RunRequest.from(report.get(), attempt)
-                    .ifPresent(its -> survey.requests().put(node, its));
-              } else if (scope.nowNanos()
-                      - unreachableSinceNanos.computeIfAbsent(node, first -> askedNanos)
-                  >= RESTART_NANOS) {
-                survey.stopped().add(node);
-              }
-            });
+        .thenAccept(report -> {
+          if (report.isPresent()) {
+            unreachableSinceNanos.remove(node);
+            RunRequest.from(report.get(), attempt)
+                .ifPresent(its -> survey.requests().put(node, its));
+          } else if (scope.nowNanos()
+                  - unreachableSinceNanos.computeIfAbsent(node, first -> askedNanos)
+              >= RESTART_NANOS) {
+            survey.stopped().add(node);
+          }
+        });
   }
 
   /** Returns whether {@code node} has answered the last poll with its job open. */
@@ -84,10 +83,9 @@ final class RunRequestPoll {
   /** Completes on the loop; empty if the node is unreachable, or does not have the job open. */
   private CompletableFuture<Optional<ComponentDetail.Training>> reportOf(NodeId node) {
     return partOn(node)
-        .thenApply(
-            part ->
-                part.flatMap(its -> its.detail(ComponentDetail.Training.class))
-                    .filter(detail -> !detail.left()));
+        .thenApply(part ->
+            part.flatMap(its -> its.detail(ComponentDetail.Training.class))
+                .filter(detail -> !detail.left()));
   }
 
   /** Completes with the steps that {@code master} reports, or with 0 if it is unreachable. */

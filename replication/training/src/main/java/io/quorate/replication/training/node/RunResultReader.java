@@ -59,11 +59,10 @@ final class RunResultReader {
    */
   CompletableFuture<RunInputs> inputs(JobState state, RunData<?> data) {
     return known(state, data)
-        .thenCompose(
-            known ->
-                data.isPreprocessed() && state.phase() == Phase.ACTIVE
-                    ? fitted(state, data, known)
-                    : CompletableFuture.completedFuture(known));
+        .thenCompose(known ->
+            data.isPreprocessed() && state.phase() == Phase.ACTIVE
+                ? fitted(state, data, known)
+                : CompletableFuture.completedFuture(known));
   }
 
   private CompletableFuture<RunInputs> known(JobState state, RunData<?> data) {
@@ -101,36 +100,30 @@ final class RunResultReader {
   private CompletableFuture<RunInputs> fitted(JobState state, RunData<?> data, RunInputs known) {
     int shards = factory.arguments().options().shards();
     return reader
-        .read(
-            () ->
-                known.preprocessing().isPresent()
-                    ? known
-                    : known.withPreprocessing(data.pinnedTo(known).fit(shards)))
-        .thenCompose(
-            own ->
-                ledger
-                    .decide(
-                        (run, now) -> now.attempt() == state.attempt() ? run.fit(now, own) : run)
-                    .thenApply(now -> ledger.run().inputsOf(state).orElse(own)));
+        .read(() ->
+            known.preprocessing().isPresent()
+                ? known
+                : known.withPreprocessing(data.pinnedTo(known).fit(shards)))
+        .thenCompose(own ->
+            ledger
+                .decide((run, now) -> now.attempt() == state.attempt() ? run.fit(now, own) : run)
+                .thenApply(now -> ledger.run().inputsOf(state).orElse(own)));
   }
 
   /** Opens {@code own} with {@code inputs}, and refuses other rows than those of the run. */
   <B> CompletableFuture<BatchSource<B>> batches(BatchSource<B> own, RunInputs inputs) {
-    return reader.read(
-        () -> {
-          BatchSource<B> pinned = factory.data().pinned(own, inputs);
-          String difference = DataDescription.differences(inputs.data(), pinned.description());
-          if (!difference.isEmpty()
-              && !inputs.data().isEmpty()
-              && !pinned.description().isEmpty()) {
-            throw new TrainingException(
-                "the batches have other data than job "
-                    + job
-                    + ": "
-                    + difference.replace(" there", " in the run"));
-          }
-          return pinned;
-        });
+    return reader.read(() -> {
+      BatchSource<B> pinned = factory.data().pinned(own, inputs);
+      String difference = DataDescription.differences(inputs.data(), pinned.description());
+      if (!difference.isEmpty() && !inputs.data().isEmpty() && !pinned.description().isEmpty()) {
+        throw new TrainingException(
+            "the batches have other data than job "
+                + job
+                + ": "
+                + difference.replace(" there", " in the run"));
+      }
+      return pinned;
+    });
   }
 
   private <T> CompletableFuture<T> fetch(
@@ -140,22 +133,19 @@ final class RunResultReader {
     Registration closing = ClosingStage.JOBS.add(environment, this::stopFetching);
     return scope
         .blocking(environment.callbackExecutor(), () -> storeOf(state.master()))
-        .thenCompose(
-            store ->
-                scope.repeat(
-                    () -> fetch(store, saved).thenCompose(info -> read.apply(store, info)),
-                    FETCHING))
+        .thenCompose(store ->
+            scope.repeat(
+                () -> fetch(store, saved).thenCompose(info -> read.apply(store, info)), FETCHING))
         .whenComplete((value, failure) -> closing.close());
   }
 
   private CompletableFuture<CheckpointInfo> fetch(CheckpointStore store, JobState.Saved saved) {
     return store
         .fetch(saved.id())
-        .exceptionallyCompose(
-            failure ->
-                FailureInspector.cause(failure) instanceof CheckpointLostException
-                    ? fromArchive(store, saved)
-                    : CompletableFuture.failedFuture(failure));
+        .exceptionallyCompose(failure ->
+            FailureInspector.cause(failure) instanceof CheckpointLostException
+                ? fromArchive(store, saved)
+                : CompletableFuture.failedFuture(failure));
   }
 
   /** Only the search for the newest checkpoint reads the store's archive. */
@@ -163,9 +153,8 @@ final class RunResultReader {
       CheckpointStore store, JobState.Saved saved) {
     return store
         .latestOf(job)
-        .thenApply(
-            newest ->
-                newest.filter(info -> info.id().equals(saved.id())).orElseThrow(() -> lost(saved)));
+        .thenApply(newest ->
+            newest.filter(info -> info.id().equals(saved.id())).orElseThrow(() -> lost(saved)));
   }
 
   private TrainingException lost(JobState.Saved saved) {
@@ -193,9 +182,8 @@ final class RunResultReader {
     return JobStoreRegistry.of(environment)
         .named(master.store())
         .map(entry -> (CheckpointStore) entry.store())
-        .orElseThrow(
-            () ->
-                new TrainingException(
-                    "the checkpoint store of job " + job + " is not open on this node"));
+        .orElseThrow(() ->
+            new TrainingException(
+                "the checkpoint store of job " + job + " is not open on this node"));
   }
 }

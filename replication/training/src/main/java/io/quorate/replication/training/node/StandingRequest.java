@@ -98,19 +98,18 @@ final class StandingRequest {
             .filter(node -> only.equals(Optional.of(node)) || !poll.hasAnswered(node))
             .toList();
     return poll.collect(state, only.isPresent() ? watched : all, empty)
-        .thenCompose(
-            survey -> {
-              objector =
-                  only.map(List::of).orElse(participants).stream()
-                      .filter(node -> !node.equals(self) && poll.hasAnswered(node))
-                      .filter(node -> !survey.requests().containsKey(node))
-                      .findFirst();
-              if (only.isEmpty()) {
-                return decide(state, survey);
-              }
-              blockers = objector.stream().toList();
-              return objector.isEmpty() ? ask(state) : CompletableFuture.completedFuture(state);
-            });
+        .thenCompose(survey -> {
+          objector =
+              only.map(List::of).orElse(participants).stream()
+                  .filter(node -> !node.equals(self) && poll.hasAnswered(node))
+                  .filter(node -> !survey.requests().containsKey(node))
+                  .findFirst();
+          if (only.isEmpty()) {
+            return decide(state, survey);
+          }
+          blockers = objector.stream().toList();
+          return objector.isEmpty() ? ask(state) : CompletableFuture.completedFuture(state);
+        });
   }
 
   private CompletableFuture<JobState> decide(JobState state, Survey survey) {
@@ -127,10 +126,9 @@ final class StandingRequest {
     }
     return verdict.starters().isEmpty()
         ? CompletableFuture.completedFuture(state)
-        : ledger.decide(
-            (run, now) ->
-                now.attempt() == own.after() && request.equals(Optional.of(own))
-                    ? granting.apply(run, now, verdict.starters())
-                    : run);
+        : ledger.decide((run, now) ->
+            now.attempt() == own.after() && request.equals(Optional.of(own))
+                ? granting.apply(run, now, verdict.starters())
+                : run);
   }
 }

@@ -115,17 +115,16 @@ final class StateSaver {
     CheckpointStore store = checkpoints.get();
     return journal
         .resume(store, run)
-        .thenCompose(
-            newest ->
-                newest.isEmpty()
-                    ? CompletableFuture.completedFuture(fresh.filled())
-                    : StateShardCodec.read(store, newest.get(), metadata, adapt, fresh)
-                        .thenCombine(
-                            StateShardCodec.dataOf(store, newest.get()),
-                            (state, itsData) -> resume(newest.get(), state, itsData))
-                        .thenCombine(
-                            StateShardCodec.lineageOf(store, newest.get()),
-                            (state, lineage) -> resume(newest.get(), state, lineage)));
+        .thenCompose(newest ->
+            newest.isEmpty()
+                ? CompletableFuture.completedFuture(fresh.filled())
+                : StateShardCodec.read(store, newest.get(), metadata, adapt, fresh)
+                    .thenCombine(
+                        StateShardCodec.dataOf(store, newest.get()),
+                        (state, itsData) -> resume(newest.get(), state, itsData))
+                    .thenCombine(
+                        StateShardCodec.lineageOf(store, newest.get()),
+                        (state, lineage) -> resume(newest.get(), state, lineage)));
   }
 
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
@@ -232,11 +231,10 @@ final class StateSaver {
 
   /** Retries to save the newest state after a delay. */
   void repeat() {
-    unsaved.ifPresent(
-        last -> {
-          long nanos = RETRY_NANOS << Math.min(last.attempts() - 1, MAX_DOUBLINGS);
-          loop.schedule(nanos, () -> save(last.save()));
-        });
+    unsaved.ifPresent(last -> {
+      long nanos = RETRY_NANOS << Math.min(last.attempts() - 1, MAX_DOUBLINGS);
+      loop.schedule(nanos, () -> save(last.save()));
+    });
   }
 
   /** Stops the retries. */
@@ -249,12 +247,9 @@ final class StateSaver {
       return;
     }
     if (isBusy()) {
-      waiting.ifPresent(
-          old ->
-              log.info(
-                  "checkpoint skipped, a newer one exists job={} step={}",
-                  options.job(),
-                  old.step()));
+      waiting.ifPresent(old ->
+          log.info(
+              "checkpoint skipped, a newer one exists job={} step={}", options.job(), old.step()));
       waiting = Optional.of(save);
       return;
     }
@@ -285,13 +280,12 @@ final class StateSaver {
     checkpoints
         .get()
         .collect()
-        .whenComplete(
-            (deleted, problem) -> {
-              if (problem != null) {
-                // Old checkpoints remain until the next attempt.
-                log.warn("old checkpoints not deleted job={}", options.job(), problem);
-              }
-            });
+        .whenComplete((deleted, problem) -> {
+          if (problem != null) {
+            // Old checkpoints remain until the next attempt.
+            log.warn("old checkpoints not deleted job={}", options.job(), problem);
+          }
+        });
   }
 
   private void saved(

@@ -73,11 +73,10 @@ public final class StateShardCodec {
       CheckpointStore store, String job) {
     return store
         .latest()
-        .thenCompose(
-            newest ->
-                newest.isEmpty() || jobOf(newest.get()).equals(Optional.of(job))
-                    ? CompletableFuture.completedFuture(newest)
-                    : store.latestOf(job).thenApply(own -> own.or(() -> newest)));
+        .thenCompose(newest ->
+            newest.isEmpty() || jobOf(newest.get()).equals(Optional.of(job))
+                ? CompletableFuture.completedFuture(newest)
+                : store.latestOf(job).thenApply(own -> own.or(() -> newest)));
   }
 
   private static Optional<String> setting(CheckpointInfo checkpoint, String name) {
@@ -220,11 +219,10 @@ public final class StateShardCodec {
                 .thenAccept(vector -> vectors.put(name, vector));
       }
     }
-    return all.thenApply(
-        done -> {
-          StateAdapter.Saved saved = saved(checkpoint, contents, vectors, like);
-          return same ? state(saved) : StateAdapter.adapt(saved, expected.get(OPTIMIZER), like);
-        });
+    return all.thenApply(done -> {
+      StateAdapter.Saved saved = saved(checkpoint, contents, vectors, like);
+      return same ? state(saved) : StateAdapter.adapt(saved, expected.get(OPTIMIZER), like);
+    });
   }
 
   private static boolean isSameModel(Map<String, String> saved, Map<String, String> expected) {
@@ -269,20 +267,19 @@ public final class StateShardCodec {
     long[] clocks = saved == null ? new long[0] : clocks(checkpoint, saved.toByteArray(), like);
     ByteArrayOutputStream tuning = contents.get(TUNING);
     int length = like.parameters().length;
-    vectors.forEach(
-        (name, vector) -> {
-          if (vector.length != length) {
-            throw new TrainingException(
-                "checkpoint "
-                    + checkpoint.id()
-                    + " has "
-                    + vector.length
-                    + " entries in "
-                    + name
-                    + ", expected "
-                    + length);
-          }
-        });
+    vectors.forEach((name, vector) -> {
+      if (vector.length != length) {
+        throw new TrainingException(
+            "checkpoint "
+                + checkpoint.id()
+                + " has "
+                + vector.length
+                + " entries in "
+                + name
+                + ", expected "
+                + length);
+      }
+    });
     return new StateAdapter.Saved(
         checkpoint.step(),
         checkpoint.metadata().get(OPTIMIZER),

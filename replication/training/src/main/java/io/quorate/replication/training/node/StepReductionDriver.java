@@ -164,11 +164,8 @@ final class StepReductionDriver {
     // This node's own worker needs no second copy of the optimizer's state.
     for (PeerMessage.Member member : members.members()) {
       if (!member.id().equals(sender.self())) {
-        scope.execute(
-            () ->
-                sender
-                    .askPatiently(member.id(), commit)
-                    .exceptionally(StepReductionDriver::missed));
+        scope.execute(() ->
+            sender.askPatiently(member.id(), commit).exceptionally(StepReductionDriver::missed));
       }
     }
   }
@@ -198,18 +195,17 @@ final class StepReductionDriver {
     long number = members.round().number();
     first
         .thenApply(done -> hosted ? host.worker().orElseThrow().total(members.round()) : room)
-        .whenComplete(
-            (sum, failure) -> {
-              if (failure != null) {
-                String cause =
-                    "the exchange has failed: "
-                        + FailureInspector.text(FailureInspector.cause(failure));
-                core.accept(new MasterCore.GatherFailed(number, cause, clock.getAsLong()));
-              } else if (roster.equals(Optional.of(members))) {
-                total = sum;
-                core.accept(new MasterCore.Gathered(number, clock.getAsLong()));
-              }
-            });
+        .whenComplete((sum, failure) -> {
+          if (failure != null) {
+            String cause =
+                "the exchange has failed: "
+                    + FailureInspector.text(FailureInspector.cause(failure));
+            core.accept(new MasterCore.GatherFailed(number, cause, clock.getAsLong()));
+          } else if (roster.equals(Optional.of(members))) {
+            total = sum;
+            core.accept(new MasterCore.Gathered(number, clock.getAsLong()));
+          }
+        });
   }
 
   /** Ends the exchange with this node's {@code own} part, or with the failure of any part. */
@@ -225,26 +221,24 @@ final class StepReductionDriver {
   private void run(long number, List<ShardResult> results, Callable<Optional<TrainingState>> part) {
     scope
         .blocking(thread, part)
-        .whenComplete(
-            (next, failure) -> {
-              Throwable cause = FailureInspector.cause(failure);
-              if (cause instanceof StepReducer.BadResultException bad) {
-                core.accept(
-                    new MasterCore.Spoiled(
-                        number, bad.result(), bad.getMessage(), clock.getAsLong()));
-                // Without lock step, the other results are applied again.
-                core.accept(new MasterCore.UsedUp(List.of(bad.result())));
-              } else if (cause != null) {
-                // The user's optimizer or codec has failed.
-                core.accept(new MasterCore.ReduceFailed(number, FailureInspector.text(cause)));
-              } else {
-                next.ifPresent(
-                    state -> core.accept(new MasterCore.Reduced(number, state, clock.getAsLong())));
-                if (!results.isEmpty()) {
-                  core.accept(new MasterCore.UsedUp(results));
-                }
-              }
-            });
+        .whenComplete((next, failure) -> {
+          Throwable cause = FailureInspector.cause(failure);
+          if (cause instanceof StepReducer.BadResultException bad) {
+            core.accept(
+                new MasterCore.Spoiled(number, bad.result(), bad.getMessage(), clock.getAsLong()));
+            // Without lock step, the other results are applied again.
+            core.accept(new MasterCore.UsedUp(List.of(bad.result())));
+          } else if (cause != null) {
+            // The user's optimizer or codec has failed.
+            core.accept(new MasterCore.ReduceFailed(number, FailureInspector.text(cause)));
+          } else {
+            next.ifPresent(
+                state -> core.accept(new MasterCore.Reduced(number, state, clock.getAsLong())));
+            if (!results.isEmpty()) {
+              core.accept(new MasterCore.UsedUp(results));
+            }
+          }
+        });
   }
 
   /** Creates the report, whose digest takes too long for the event loop. */

@@ -128,12 +128,11 @@ final class SumExchange {
       // The requests to a frozen owner must not occupy the node's budget until they time out.
       done.whenComplete(
           (sum, failure) -> Optional.ofNullable(failure).ifPresent(answers::completeExceptionally));
-      answers.whenComplete(
-          (answered, failure) -> {
-            window.ended(wave, failure == null);
-            flyingWaves--;
-            send();
-          });
+      answers.whenComplete((answered, failure) -> {
+        window.ended(wave, failure == null);
+        flyingWaves--;
+        send();
+      });
     }
   }
 
@@ -147,18 +146,17 @@ final class SumExchange {
     byte[] message = encode(head, parts.values(), segment);
     return sender
         .askPatiently(owner(segment), message)
-        .thenAccept(
-            answer -> {
-              if (wantsTotal && !done.isDone()) {
-                int count = count(segment);
-                ByteArraySlice floats =
-                    TrainingRequestSender.content(answer, tree.entryBytes() * count);
-                read(floats.array(), floats.from(), total, segment * roster.length(), count);
-                sender.channel().recycle(floats.array());
-              }
-              arrived(segment);
-              sender.channel().recycle(message);
-            })
+        .thenAccept(answer -> {
+          if (wantsTotal && !done.isDone()) {
+            int count = count(segment);
+            ByteArraySlice floats =
+                TrainingRequestSender.content(answer, tree.entryBytes() * count);
+            read(floats.array(), floats.from(), total, segment * roster.length(), count);
+            sender.channel().recycle(floats.array());
+          }
+          arrived(segment);
+          sender.channel().recycle(message);
+        })
         .whenComplete((read, failure) -> Optional.ofNullable(failure).ifPresent(this::stop));
   }
 

@@ -166,12 +166,11 @@ public final class WorkerDriver {
     lanes.forEach(WorkerLane::stop);
     pool.close();
     // Another worker of the job may start as soon as this one has finished.
-    channel.whenComplete(
-        (opened, problem) -> {
-          if (opened != null && host.isEmpty()) {
-            opened.close();
-          }
-        });
+    channel.whenComplete((opened, problem) -> {
+      if (opened != null && host.isEmpty()) {
+        opened.close();
+      }
+    });
     failure.ifPresentOrElse(finished::completeExceptionally, () -> finished.complete(null));
   }
 
@@ -179,12 +178,11 @@ public final class WorkerDriver {
   public CompletableFuture<Void> ready() {
     CompletableFuture<Void> welcomed = link.welcomed();
     CompletableFuture<Void> never =
-        finished.thenRun(
-            () -> {
-              if (!welcomed.isDone()) {
-                throw new RefusedException("the worker has ended before a master accepted it");
-              }
-            });
+        finished.thenRun(() -> {
+          if (!welcomed.isDone()) {
+            throw new RefusedException("the worker has ended before a master accepted it");
+          }
+        });
     return ReplyFuture.of(environment, CompletableFuture.anyOf(welcomed, never).thenRun(() -> {}));
   }
 
@@ -194,15 +192,14 @@ public final class WorkerDriver {
         host.isEmpty()
             ? JobServiceRegistry.of(environment).leave(link.options())
             : new CompletableFuture<>();
-    loop.execute(
-        () -> {
-          lanes.forEach(WorkerLane::stop);
-          if (!link.options().codec().isStateful()) {
-            finished.complete(null);
-          }
-          free.whenComplete((left, failure) -> finished.complete(null));
-          channel.whenComplete((opened, failure) -> leave(opened, free));
-        });
+    loop.execute(() -> {
+      lanes.forEach(WorkerLane::stop);
+      if (!link.options().codec().isStateful()) {
+        finished.complete(null);
+      }
+      free.whenComplete((left, failure) -> finished.complete(null));
+      channel.whenComplete((opened, failure) -> leave(opened, free));
+    });
     return ReplyFuture.of(environment, free);
   }
 
@@ -214,13 +211,12 @@ public final class WorkerDriver {
     }
     // Closes even if the master has not received the message: it detects the departure anyway.
     link.sayGoodBye()
-        .whenComplete(
-            (answer, failure) -> {
-              pool.close();
-              if (host.isEmpty()) {
-                opened.close();
-              }
-              free.complete(null);
-            });
+        .whenComplete((answer, failure) -> {
+          pool.close();
+          if (host.isEmpty()) {
+            opened.close();
+          }
+          free.complete(null);
+        });
   }
 }

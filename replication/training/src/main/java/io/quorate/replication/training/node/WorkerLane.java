@@ -261,26 +261,24 @@ final class WorkerLane<B> {
     BooleanSupplier cancelled = () -> !isCurrent(work);
     Optional<float[]> vector = replica.borrow(task);
     borrowed = vector;
-    onThread(
-            () ->
-                vector.isPresent()
-                    ? computer.compute(work, model, vector.get(), cancelled)
-                    : computer.compute(work, model, residual, handedIn, cancelled))
-        .whenComplete(
-            (computed, failure) -> {
-              if (stopped) {
-                // The failure of a cancelled gradient must not make the job return to its anchor.
-                done.complete(Optional.empty());
-              } else if (failure == null) {
-                link.remember(work.step(), work.shard(), residual, computed.residual());
-                done.complete(Optional.of(computed));
-              } else if (!isCurrent(work)) {
-                // Cancelled work may throw anything.
-                done.complete(Optional.empty());
-              } else {
-                tellOfFailure(work, failure).thenRun(() -> done.complete(Optional.empty()));
-              }
-            });
+    onThread(() ->
+            vector.isPresent()
+                ? computer.compute(work, model, vector.get(), cancelled)
+                : computer.compute(work, model, residual, handedIn, cancelled))
+        .whenComplete((computed, failure) -> {
+          if (stopped) {
+            // The failure of a cancelled gradient must not make the job return to its anchor.
+            done.complete(Optional.empty());
+          } else if (failure == null) {
+            link.remember(work.step(), work.shard(), residual, computed.residual());
+            done.complete(Optional.of(computed));
+          } else if (!isCurrent(work)) {
+            // Cancelled work may throw anything.
+            done.complete(Optional.empty());
+          } else {
+            tellOfFailure(work, failure).thenRun(() -> done.complete(Optional.empty()));
+          }
+        });
     return done;
   }
 
@@ -313,16 +311,15 @@ final class WorkerLane<B> {
         () -> {
           if (turn == turns && !stopped) {
             link.ask(new TrainingMessage.Busy(work))
-                .whenComplete(
-                    (answer, failure) -> {
-                      if (answer instanceof TrainingMessage.Finished) {
-                        ending.accept(Optional.empty());
-                      } else if (isOver(answer) && isCurrent(work)) {
-                        current = Optional.empty();
-                      } else if (failure != null) {
-                        lookForMaster(work);
-                      }
-                    });
+                .whenComplete((answer, failure) -> {
+                  if (answer instanceof TrainingMessage.Finished) {
+                    ending.accept(Optional.empty());
+                  } else if (isOver(answer) && isCurrent(work)) {
+                    current = Optional.empty();
+                  } else if (failure != null) {
+                    lookForMaster(work);
+                  }
+                });
             keepAlive(work, turn);
           }
         });
@@ -338,12 +335,11 @@ final class WorkerLane<B> {
    */
   private void lookForMaster(Work work) {
     link.joined()
-        .thenRun(
-            () -> {
-              if (link.term() != work.term() && isCurrent(work)) {
-                current = Optional.empty();
-              }
-            });
+        .thenRun(() -> {
+          if (link.term() != work.term() && isCurrent(work)) {
+            current = Optional.empty();
+          }
+        });
   }
 
   private boolean isCurrent(Work work) {

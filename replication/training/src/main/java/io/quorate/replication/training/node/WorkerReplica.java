@@ -209,14 +209,13 @@ final class WorkerReplica {
   }
 
   private static void answer(Request request, CompletableFuture<byte[]> answer) {
-    answer.whenComplete(
-        (bytes, failure) -> {
-          if (failure == null) {
-            request.respondAndRecycle(bytes);
-          } else {
-            request.refuse(FailureInspector.text(FailureInspector.cause(failure)));
-          }
-        });
+    answer.whenComplete((bytes, failure) -> {
+      if (failure == null) {
+        request.respondAndRecycle(bytes);
+      } else {
+        request.refuse(FailureInspector.text(FailureInspector.cause(failure)));
+      }
+    });
   }
 
   private CompletableFuture<float[]> exchange(Sums own, PeerMessage.Roster roster) {

@@ -37,14 +37,13 @@ class BadWorkTest {
     ShardComputer<List<float[]>> computer =
         new ShardComputer<>(PLAIN, SimulatedJob.PARAMETERS, SimulatedJob::gradient, none);
 
-    assertThatThrownBy(
-            () ->
-                computer.compute(
-                    new TrainingMessage.Work(1, 0, 0, 0, 0),
-                    new float[SimulatedJob.PARAMETERS],
-                    new float[0],
-                    Optional.empty(),
-                    () -> false))
+    assertThatThrownBy(() ->
+            computer.compute(
+                new TrainingMessage.Work(1, 0, 0, 0, 0),
+                new float[SimulatedJob.PARAMETERS],
+                new float[0],
+                Optional.empty(),
+                () -> false))
         .isInstanceOf(TrainingException.class)
         .hasMessage("stepsPerEpoch must be at least 1, was 0");
   }
@@ -68,11 +67,10 @@ class BadWorkTest {
 
     assertThat(rig.events(MasterCore.FailedWork.class))
         .singleElement()
-        .satisfies(
-            failed -> {
-              assertThat(failed.worker()).isEqualTo(worker);
-              assertThat(failed.reason()).contains("bytes expected, 1 there");
-            });
+        .satisfies(failed -> {
+          assertThat(failed.worker()).isEqualTo(worker);
+          assertThat(failed.reason()).contains("bytes expected, 1 there");
+        });
     assertThat(rig.events(MasterCore.Stepped.class)).isEmpty();
   }
 }

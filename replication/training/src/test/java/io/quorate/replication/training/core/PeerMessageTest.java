@@ -70,16 +70,15 @@ class PeerMessageTest {
   @Test
   void each_message_has_its_bytes() {
     golden()
-        .forEach(
-            (message, hex) -> {
-              assertThat(HexFormat.of().formatHex(message.encode())).isEqualTo("02" + hex);
-              TrainingMessage decoded = TrainingMessage.decode(message.encode());
-              // A slice is equal only to one of the same array.
-              assertThat(decoded.encode()).isEqualTo(message.encode());
-              if (!message.toString().contains("ByteArraySlice")) {
-                assertThat(decoded).isEqualTo(message);
-              }
-            });
+        .forEach((message, hex) -> {
+          assertThat(HexFormat.of().formatHex(message.encode())).isEqualTo("02" + hex);
+          TrainingMessage decoded = TrainingMessage.decode(message.encode());
+          // A slice is equal only to one of the same array.
+          assertThat(decoded.encode()).isEqualTo(message.encode());
+          if (!message.toString().contains("ByteArraySlice")) {
+            assertThat(decoded).isEqualTo(message);
+          }
+        });
     for (Class<?> family : List.of(PeerMessage.class, PeerMessage.OfRound.class)) {
       for (Class<?> kind : family.getPermittedSubclasses()) {
         assertThat(golden().keySet()).anyMatch(kind::isInstance);

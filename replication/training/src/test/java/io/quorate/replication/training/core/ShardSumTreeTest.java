@@ -53,10 +53,8 @@ class ShardSumTreeTest {
       own.put(node, sum);
     }
     Map<Subtree, Consumer<float[]>> parts = new HashMap<>();
-    workers.forEach(
-        own ->
-            own.forEach(
-                (node, sum) -> parts.put(node, to -> System.arraycopy(sum, 0, to, 0, LENGTH))));
+    workers.forEach(own ->
+        own.forEach((node, sum) -> parts.put(node, to -> System.arraycopy(sum, 0, to, 0, LENGTH))));
     return tree.sum(parts, new ArrayList<>(), LENGTH);
   }
 
@@ -135,12 +133,11 @@ class ShardSumTreeTest {
 
     assertThatThrownBy(() -> tree.sum(Map.of(new Subtree(0, 1), largest), new ArrayList<>(), 1))
         .hasMessage("no worker holds shard 1");
-    assertThatThrownBy(
-            () ->
-                tree.sum(
-                    Map.of(new Subtree(0, 1), largest, new Subtree(1, 2), largest),
-                    new ArrayList<>(),
-                    1))
+    assertThatThrownBy(() ->
+            tree.sum(
+                Map.of(new Subtree(0, 1), largest, new Subtree(1, 2), largest),
+                new ArrayList<>(),
+                1))
         .hasMessageContaining("infinity");
   }
 }

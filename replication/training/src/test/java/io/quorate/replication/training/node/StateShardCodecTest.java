@@ -84,10 +84,9 @@ class StateShardCodecTest {
       CompletableFuture<TrainingState> back =
           store
               .save(9, metadata, StateShardCodec.shards(state, ""), SaveProgress.NONE)
-              .thenCompose(
-                  info ->
-                      StateShardCodec.read(
-                          store, info, StateShardCodec.metadata(read, MOMENTUM), false, like));
+              .thenCompose(info ->
+                  StateShardCodec.read(
+                      store, info, StateShardCodec.metadata(read, MOMENTUM), false, like));
       sim.runUntil(back::isDone, Duration.ofSeconds(10));
       return back;
     }
