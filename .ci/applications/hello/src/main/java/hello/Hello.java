@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/** Uses every module once, from virtual threads where available. */
+/** Uses every module once, from virtual threads. */
 public final class Hello {
   private Hello() {}
 

@@ -33,11 +33,6 @@ public record HashRange(long first, long last) {
     return ((width >>> 1) + 1.0) * 0x1p-63;
   }
 
-  /** The upper 64 bits of the product of two unsigned numbers. */
-  static long multiplyHighUnsigned(long a, long b) {
-    return Math.multiplyHigh(a, b) + (a >> 63 & b) + (b >> 63 & a);
-  }
-
   @Override
   public String toString() {
     return String.format(Locale.ROOT, "[%016x, %016x]", first, last);

@@ -53,7 +53,7 @@ public final class MaglevPartitioner<N> extends CellPlacement<N> {
   /** The hash, as a fraction of the space, times the size: an even cut into intervals. */
   @Override
   int cell(long hash) {
-    return (int) HashRange.multiplyHighUnsigned(hash, maglevOptions.tableSize());
+    return (int) Math.unsignedMultiplyHigh(hash, maglevOptions.tableSize());
   }
 
   /** The integer part of ((cell + 1) 2^64 - 1) / size, in two steps of 32 bits. */

@@ -196,7 +196,7 @@ final class SlotAssignment {
   private int draw(int slot, int place) {
     int last = -1;
     for (int tries = 0; tries < DRAWS && deckSize > 0; tries++) {
-      int at = (int) HashRange.multiplyHighUnsigned(next(), deckSize);
+      int at = (int) Math.unsignedMultiplyHigh(next(), deckSize);
       int member = deck[at];
       if (surplus(member) >= 0) {
         deck[at] = deck[--deckSize];
@@ -307,7 +307,7 @@ final class SlotAssignment {
   private boolean exchange(int place, boolean onlyFresh) {
     VacatablePlaces places = vacatable.orElseThrow();
     int slot = place / replicas;
-    int start = (int) HashRange.multiplyHighUnsigned(next(), slots) * replicas;
+    int start = (int) Math.unsignedMultiplyHigh(next(), slots) * replicas;
     int vacated = -1;
     for (int owner = 0; owner < held.length; owner++) {
       if (held[owner] > 0 && owner != table[place] && fits(slot, place, owner)) {

@@ -189,7 +189,7 @@ final class Xxh3 {
 
   /** The exclusive or of both halves of the 128-bit product. */
   private static long fold(long a, long b) {
-    return a * b ^ HashRange.multiplyHighUnsigned(a, b);
+    return a * b ^ Math.unsignedMultiplyHigh(a, b);
   }
 
   private static long avalanche(long h) {

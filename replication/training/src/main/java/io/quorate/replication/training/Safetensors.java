@@ -1,6 +1,5 @@
 package io.quorate.replication.training;
 
-import io.quorate.replication.training.codec.Half;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -33,7 +32,7 @@ final class Safetensors {
   enum Type {
     F64(8, bits -> (float) Double.longBitsToDouble(bits)),
     F32(4, bits -> Float.intBitsToFloat((int) bits)),
-    F16(2, bits -> Half.toFloat((short) bits)),
+    F16(2, bits -> Float.float16ToFloat((short) bits)),
     BF16(2, bits -> Float.intBitsToFloat((int) bits << 16)),
     I64(8, bits -> bits),
     I32(4, bits -> bits),

@@ -53,7 +53,7 @@ public record HalfCodec() implements GradientCodec {
     for (int from = 0; from < sum.length; from += BLOCK) {
       float factor = Math.scalb(1f, scaled ? Half.readShift(in) : 0);
       for (int i = from; i < Math.min(sum.length, from + BLOCK); i++) {
-        sum[i] += Half.toFloat(values.int16()) * factor;
+        sum[i] += Float.float16ToFloat(values.int16()) * factor;
       }
     }
     in.expectEnd();

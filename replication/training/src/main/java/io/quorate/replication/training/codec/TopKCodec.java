@@ -49,7 +49,7 @@ public record TopKCodec(double share) implements GradientCodec {
       if (chosen) {
         short half = Half.of(Math.scalb(gradient[i], -shift));
         out.varint(i - previous - 1).int16(half);
-        gradient[i] -= Math.scalb(Half.toFloat(half), shift);
+        gradient[i] -= Math.scalb(Float.float16ToFloat(half), shift);
         previous = i;
       }
     }
@@ -69,7 +69,7 @@ public record TopKCodec(double share) implements GradientCodec {
       if (index >= sum.length) {
         throw in.malformed("entry " + index + " of " + sum.length);
       }
-      sum[index] += Half.toFloat(in.int16()) * factor;
+      sum[index] += Float.float16ToFloat(in.int16()) * factor;
     }
     in.expectEnd();
   }

@@ -8,9 +8,6 @@ import io.quorate.replication.training.Optimizer;
  */
 public record Adam(double rate, double beta1, double beta2, double epsilon, long firstStep)
     implements ElementwiseOptimizer {
-  /** The parameters whose intermediate values fit into the first cache. */
-  private static final int BLOCK = 512;
-
   public Adam {
     if (!(rate > 0) || Double.isInfinite(rate)) {
       throw new IllegalArgumentException("rate must be more than 0, was " + rate);
@@ -54,22 +51,9 @@ public record Adam(double rate, double beta1, double beta2, double epsilon, long
       mean[i] = b1 * mean[i] + (1 - b1) * g;
       square[i] = b2 * square[i] + (1 - b2) * g * g;
     }
-    // Java 17 vectorises no loop that converts between floats and doubles.
-    double[] steps = new double[Math.min(BLOCK, to - from)];
-    double[] squares = new double[steps.length];
-    for (int first = from; first < to; first += BLOCK) {
-      int count = Math.min(BLOCK, to - first);
-      for (int i = 0; i < count; i++) {
-        steps[i] = mean[first + i];
-        squares[i] = square[first + i];
-      }
-      for (int i = 0; i < count; i++) {
-        steps[i] =
-            rate * (steps[i] / correction1) / (Math.sqrt(squares[i] / correction2) + epsilon);
-      }
-      for (int i = 0; i < count; i++) {
-        parameters[first + i] -= (float) steps[i];
-      }
+    for (int i = from; i < to; i++) {
+      parameters[i] -=
+          (float) (rate * (mean[i] / correction1) / (Math.sqrt(square[i] / correction2) + epsilon));
     }
   }
 }

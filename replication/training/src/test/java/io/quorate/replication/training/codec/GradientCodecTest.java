@@ -101,7 +101,7 @@ class GradientCodecTest {
 
   @Test
   void halves_round_to_the_nearest_even_and_come_back() {
-    assertThat(Half.toFloat(Half.of(1f))).isEqualTo(1f);
+    assertThat(Float.float16ToFloat(Half.of(1f))).isEqualTo(1f);
     assertThat(Half.of(-0f)).isEqualTo((short) 0x8000);
     assertThat(Half.of(65_504f)).isEqualTo((short) 0x7bff);
     assertThat(Half.of(1e9f)).isEqualTo((short) 0x7bff);
@@ -110,9 +110,9 @@ class GradientCodecTest {
     assertThat(Half.of(0x1.8p-25f)).isEqualTo((short) 1);
     assertThat(Half.of(1 + 0x1p-11f)).isEqualTo(Half.of(1f));
     assertThat(Half.of(1 + 3 * 0x1p-11f)).isEqualTo((short) 0x3c02);
-    assertThat(Half.toFloat(Half.of(Float.NaN))).isNaN();
+    assertThat(Float.float16ToFloat(Half.of(Float.NaN))).isNaN();
     for (int bits = 0; bits < 0x7c00; bits++) {
-      assertThat(Half.of(Half.toFloat((short) bits))).isEqualTo((short) bits);
+      assertThat(Half.of(Float.float16ToFloat((short) bits))).isEqualTo((short) bits);
     }
   }
 
