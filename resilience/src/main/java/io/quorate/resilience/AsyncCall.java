@@ -53,7 +53,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
   /** True if the budget has paid for an attempt that has not been sent. */
   private final AtomicBoolean paid = new AtomicBoolean();
 
-  private final long beginThreadId = Thread.currentThread().threadId();
+  private final long beginThreadId = SyncCall.threadId();
   private final long beginCount;
 
   // Written only by the one who has the turn.

@@ -44,7 +44,7 @@ final class ExhaustedRetryTracker {
     private GiveUp(
         Object end, long number, long beginThreadId, long beginCount, boolean isSynchronous) {
       this.number = number;
-      this.threadId = Thread.currentThread().threadId();
+      this.threadId = SyncCall.threadId();
       this.beginThreadId = beginThreadId;
       this.beginCount = beginCount;
       this.isSynchronous = isSynchronous;
@@ -78,7 +78,7 @@ final class ExhaustedRetryTracker {
 
   /** Records that a call on this thread has failed with {@code failure}. */
   static void add(Throwable failure) {
-    add(failure, Thread.currentThread().threadId(), 0, true);
+    add(failure, SyncCall.threadId(), 0, true);
   }
 
   /**
@@ -125,7 +125,7 @@ final class ExhaustedRetryTracker {
   }
 
   private static boolean anySince(long count, Object end, boolean isThreadOurs) {
-    long threadId = Thread.currentThread().threadId();
+    long threadId = SyncCall.threadId();
     long last = COUNT.get();
     for (long each = last; each > count && each > last - SIZE; each--) {
       GiveUp giveUp = LATEST.get((int) (each % SIZE));

@@ -445,6 +445,10 @@ final class SyncCall {
         : ((Guard.AttemptWork<R, Exception>) work).call(attempt);
   }
 
+  static long threadId() {
+    return Thread.currentThread().threadId();
+  }
+
   /** The attempt as a synchronous callee sees it; it is never hedged. */
   private static final class SyncAttempt extends ControlledAttempt {
     private final int number;

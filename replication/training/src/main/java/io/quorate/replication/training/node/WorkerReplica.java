@@ -204,7 +204,13 @@ final class WorkerReplica {
       request.respond(new TrainingMessage.Taken().encode());
       Sums own = sums;
       own.patienceNanos += scope.nowNanos() - own.rosterNanos;
-      own.exchange.done().thenAccept(total -> commit(own, commit, total));
+      own.exchange
+          .done()
+          .thenAccept(total -> commit(own, commit, total))
+          .exceptionally(failure -> {
+            log.debug("commit not applied, the worker fetches the next parameters", failure);
+            return null;
+          });
     }
   }
 
