@@ -186,6 +186,7 @@
             </manifest>
             <manifestEntries>
               <Automatic-Module-Name>io.quorate.examples.systems</Automatic-Module-Name>
+              <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
             </manifestEntries>
           </archive>
         </configuration>
