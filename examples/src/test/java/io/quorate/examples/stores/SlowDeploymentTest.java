@@ -155,13 +155,14 @@ class SlowDeploymentTest {
     assertThatThrownBy(() -> model("c")).hasMessageContaining("bad row");
     isBroken = false;
     deploy("a b", 1);
-    fleet.run(PAUSE_SECONDS);
+    // The nodes get the recorded failure after 30 s, and report their request 30 s later.
+    fleet.run(2 * PAUSE_SECONDS);
 
     assertThat(fleet.report("a", "training").reports("problems").toString())
         .contains("restart c too")
         .doesNotContain("restart a");
     deploy("c", 1);
-    assertThat(model("a").step()).isEqualTo(4);
+    assertThat(model("c").step()).isEqualTo(4);
   }
 
   @Test
