@@ -45,8 +45,12 @@ final class ExchangeBackoff {
     measured = true;
   }
 
-  /** Begins an exchange. Before it, the workers may have fetched {@code moreThanParameters}. */
-  void exchange(long nowNanos, int members, boolean moreThanParameters) {
+  /**
+   * Begins an exchange. Before it, the workers may have fetched {@code moreThanParameters}.
+   *
+   * @return its expected time; at first, that of the download and the computation
+   */
+  long exchange(long nowNanos, int members, boolean moreThanParameters) {
     long computingNanos = nowNanos - beganNanos;
     if (!measured && !moreThanParameters) {
       // The upload of the gradients would take at most as long as download and computation.
@@ -56,6 +60,7 @@ final class ExchangeBackoff {
     long repetitionNanos = 2 * members * exchangeNanos + computingNanos / 2;
     limitNanos = exchangeNanos == 0 ? masterNanos : Math.min(masterNanos, repetitionNanos);
     beganNanos = nowNanos;
+    return exchangeNanos == 0 ? computingNanos : exchangeNanos;
   }
 
   boolean isLate(long nowNanos) {

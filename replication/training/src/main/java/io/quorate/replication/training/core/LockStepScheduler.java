@@ -271,13 +271,13 @@ final class LockStepScheduler extends TrainingStepScheduler {
     if (counts && assignments.done() == options.shards()) {
       phase = Phase.GATHERING;
       replicas = new TreeSet<>(assignments.holders());
-      backoff.exchange(nowNanos, replicas.size(), fetchedSlots);
+      long passNanos = backoff.exchange(nowNanos, replicas.size(), fetchedSlots);
       effects.add(
           new MasterCore.Gather(
               new PeerMessage.Roster(
                   new PeerMessage.Round(term, state.step(), reduction),
                   replicas.stream().map(peers::member).toList(),
-                  settings.order().segmentLength(parameters(), assignments.holders()))));
+                  settings.order().segmentLength(parameters(), assignments.holders(), passNanos))));
     }
     return counts;
   }

@@ -28,6 +28,9 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
   /** The entries of a message, and of a wave to all owners, behind which heartbeats may wait. */
   private static final int MAX_MESSAGE_LENGTH = 1 << 16;
 
+  /** A few waves pass even on a full link, so a narrow link needs short messages. */
+  private static final long MAX_MESSAGE_NANOS = 1_000_000;
+
   private static final int MAX_WAVE_LENGTH = 1 << 19;
   private static final int MIN_SEGMENT_LENGTH = 1 << 10;
 
@@ -82,12 +85,19 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
     return rounded ? Short.BYTES : Float.BYTES;
   }
 
-  /** The entries of a segment, if the shards have these holders. Each holder owns equally many. */
-  int segmentLength(int parameters, List<NodeId> holders) {
+  /**
+   * The entries of a segment, if the shards have these holders. Each holder owns equally many.
+   *
+   * @param passNanos the time in which the links are expected to carry the parameters
+   */
+  int segmentLength(int parameters, List<NodeId> holders, long passNanos) {
     Map<NodeId, Integer> parts = new TreeMap<>();
     countParts(root(), holders, parts);
     int share = (parameters - 1) / parts.size() + 1;
-    int most = Math.min(MAX_MESSAGE_LENGTH, MAX_WAVE_LENGTH / parts.size());
+    // A power of two keeps the sizes of buffers, although the times vary.
+    long carried = Long.highestOneBit(parameters * MAX_MESSAGE_NANOS / Math.max(1, passNanos));
+    int most =
+        (int) Math.min(carried, Math.min(MAX_MESSAGE_LENGTH, MAX_WAVE_LENGTH / parts.size()));
     // The master gets its total one wave late, which counts more the less each member has to do.
     int crowd = Math.max(1, parts.size() / 4);
     int longest =
