@@ -66,8 +66,11 @@ class PacedLinkTest {
     try (SimulatedWorld world = new SimulatedWorld(subject, layout)) {
       world.paceSenders();
       double bareSeconds = Measurement.bytesOf(subject, layout) * 8.0 / layout.bitsPerSecond();
+      // A new disk answers the count only after its first sync has ended, eight round trips later.
+      double syncSeconds = subject == Subject.REPAIR ? 8 * 0.15 : 0;
 
-      assertThat(Measurement.of(world, subject, layout).seconds()).isLessThan(2 * bareSeconds);
+      assertThat(Measurement.of(world, subject, layout).seconds() - syncSeconds)
+          .isLessThan(2 * bareSeconds);
     }
   }
 }

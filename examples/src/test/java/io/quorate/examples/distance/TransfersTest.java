@@ -99,7 +99,9 @@ class TransfersTest {
       long healedNanos = world.nowNanos();
       world.until(arrived::isDone);
       assertThat(arrived).isCompleted();
-      assertThat(world.sentBytes() - before).isLessThan(bytes * 3 / 2);
+      // A worker that joins again has lost its replica, and fetches the model a second time.
+      long modelBytes = subject == Subject.GRADIENTS ? bytes / (1 + Site.STEPS) : 0;
+      assertThat(world.sentBytes() - before - modelBytes).isLessThan(bytes * 3 / 2);
       // The remaining bytes alone take five seconds.
       assertThat(Duration.ofNanos(world.nowNanos() - healedNanos))
           .isLessThan(Duration.ofSeconds(20));
