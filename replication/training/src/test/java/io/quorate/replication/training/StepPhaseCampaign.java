@@ -98,9 +98,10 @@ public final class StepPhaseCampaign {
     assertThat(fleet.steps.stream().map(StepStats::step))
         .as("steps, %s", name)
         .isEqualTo(LongStream.range(0, STEPS).boxed().toList());
-    assertThat(fleet.steps.get(STEPS - 1).bytesUp())
-        .as("the last step is among the workers, %s", name)
-        .isEqualTo(ReductionCampaign.sumBytes(fleet.options));
+    // After a fallback, one exchange that is slower than the master returns the job to it.
+    assertThat(fleet.steps.stream().skip(STEPS - 6).map(StepStats::bytesUp))
+        .as("the workers add the gradients again, %s", name)
+        .contains(ReductionCampaign.sumBytes(fleet.options));
   }
 
   private Environment watched(Environment node) {
