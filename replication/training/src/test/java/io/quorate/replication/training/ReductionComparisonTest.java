@@ -165,11 +165,11 @@ class ReductionComparisonTest {
   }
 
   @Test
-  void blocked_relays_cost_a_new_worker_one_timeout_and_not_one_for_each_wave() {
-    // A firewall closes while a replacement fetches the parameters from the other workers.
-    Outcome outcome = run(Job.of(391), false);
+  void a_paused_worker_does_not_hold_up_new_replicas() {
+    // The pause strikes in the second step, in which all workers fetch the optimizer's state.
+    Outcome outcome = run(Job.of(212), false);
 
-    assertThat(outcome.steps.get(8).durationNanos()).isBetween(1_000_000_000L, 2_000_000_000L);
+    assertThat(outcome.steps.get(1).durationNanos()).isLessThan(1_000_000_000L);
   }
 
   @Test

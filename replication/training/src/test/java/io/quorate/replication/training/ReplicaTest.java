@@ -192,6 +192,23 @@ class ReplicaTest {
   }
 
   @Test
+  void blocked_relays_cost_one_timeout_and_not_one_for_each_wave() {
+    try (Fleet fleet = start(fleet(Fleet.job(6)), 6)) {
+      fleet.sim.network().bandwidth(1_000_000_000);
+      fleet.optimizer = usersMomentum();
+      fleet.master(100).open();
+      fleet.runSteps(3);
+      for (int pair = 0; pair < 36; pair++) {
+        if (pair / 6 != pair % 6) {
+          fleet.sim.network().block(NodeId.of("w" + pair / 6), NodeId.of("w" + pair % 6));
+        }
+      }
+      fleet.runSteps(1);
+      assertThat(fleet.steps.getLast().durationNanos()).isLessThan(3_000_000_000L);
+    }
+  }
+
+  @Test
   void a_worker_without_memory_for_a_replica_fetches_the_parameters() {
     try (Fleet fleet = fleet(Fleet.job(3))) {
       fleet.watching =

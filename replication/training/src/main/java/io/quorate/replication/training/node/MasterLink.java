@@ -381,7 +381,8 @@ final class MasterLink {
               .orElse(0);
       float[] room = model.isFree() ? model.values() : new float[parameters];
       float[][] slots = new float[count][parameters];
-      List<NodeId> owners = inRound ? owners(version) : List.of();
+      // Beside that state, relays save little, and a paused one would hold up all new replicas.
+      List<NodeId> owners = inRound && count == 0 ? owners(version) : List.of();
       List<CompletableFuture<?>> waves = new ArrayList<>();
       CompletableFuture<float[]> arrived =
           supplied
