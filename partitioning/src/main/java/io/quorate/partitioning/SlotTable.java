@@ -19,8 +19,8 @@ import java.util.List;
  *
  * <p>The table depends on its history, which is the price: two nodes that went through different
  * changes hold different tables. Keep it as a value in a consensus group, or pass it on whole with
- * its epoch ({@link #encode()}); equal {@linkplain #fingerprint fingerprints} say equal tables. The first
- * table of a membership depends on nothing but the members and options.
+ * its epoch ({@link #encode()}); equal {@linkplain Partitioner#fingerprint fingerprints} say equal
+ * tables. The first table of a membership depends on nothing but the members and options.
  *
  * <p>With fewer zones than copies, or unequal zones, removing a member may move more than the
  * minimum: 7 % of one copy instead of 5 % with 4 zones and 5 copies.
