@@ -28,7 +28,7 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
   /** The entries of a message, and of a wave to all owners, behind which heartbeats may wait. */
   private static final int MAX_MESSAGE_LENGTH = 1 << 16;
 
-  /** A few waves pass even on a full link, so a narrow link needs short messages. */
+  /** The longest time that a message should occupy the link, since calls wait behind it. */
   private static final long MAX_MESSAGE_NANOS = 1_000_000;
 
   private static final int MAX_WAVE_LENGTH = 1 << 19;
@@ -94,7 +94,7 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
     Map<NodeId, Integer> parts = new TreeMap<>();
     countParts(root(), holders, parts);
     int share = (parameters - 1) / parts.size() + 1;
-    // A power of two keeps the sizes of buffers, although the times vary.
+    // Rounding to a power of two lets the next step reuse the buffers.
     long carried = Long.highestOneBit(parameters * MAX_MESSAGE_NANOS / Math.max(1, passNanos));
     int most =
         (int) Math.min(carried, Math.min(MAX_MESSAGE_LENGTH, MAX_WAVE_LENGTH / parts.size()));

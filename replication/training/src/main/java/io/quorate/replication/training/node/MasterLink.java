@@ -381,7 +381,7 @@ final class MasterLink {
               .orElse(0);
       float[] room = model.isFree() ? model.values() : new float[parameters];
       float[][] slots = new float[count][parameters];
-      // Beside that state, relays save little, and a paused one would hold up all new replicas.
+      // A new replica fetches everything from the master, since a paused relay would delay it.
       List<NodeId> owners = inRound && count == 0 ? owners(version) : List.of();
       List<CompletableFuture<?>> waves = new ArrayList<>();
       CompletableFuture<float[]> arrived =
