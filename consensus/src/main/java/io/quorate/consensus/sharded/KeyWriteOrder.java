@@ -3,16 +3,17 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.core.RefusedException;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import java.nio.ByteBuffer;
-import java.util.LinkedHashMap;
-import java.util.Map;
-import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Keeps the writes of one thread to one key in order, although a write may need several attempts.
@@ -26,14 +27,19 @@ final class KeyWriteOrder {
   private final Scope scope;
   private final long timeoutNanos;
 
-  /** Guarded by itself. */
-  private final Map<Origin, Line> lines = new LinkedHashMap<>();
+  /** The lines with open writes. A common lock would make callers wait for the event loops. */
+  private final ConcurrentMap<Origin, Line> lines = new ConcurrentHashMap<>();
 
   private record Origin(CallingThread thread, ByteBuffer key) {}
 
-  /** The open writes of one origin. Guards their state. */
+  /** The open writes of one origin, linked in the order of their numbers. Guards their state. */
   private static final class Line {
-    final NavigableMap<Long, Write> open = new TreeMap<>();
+    final Origin origin;
+
+    /** The newest open write; null if there is none. */
+    Write last;
+
+    /** The number of the newest write. */
     long lastNumber;
 
     /** The number of the newest write that has taken effect. */
@@ -42,8 +48,14 @@ final class KeyWriteOrder {
     /** The time at which a write last ended with a result, or at which the line began. */
     long advancedNanos;
 
-    Line(long nowNanos) {
+    Line(Origin origin, long nowNanos) {
+      this.origin = origin;
       advancedNanos = nowNanos;
+    }
+
+    /** True once all writes have ended. The next write of the origin begins a new line. */
+    boolean hasEnded() {
+      return last == null && lastNumber > 0;
     }
   }
 
@@ -57,55 +69,70 @@ final class KeyWriteOrder {
       byte[] key,
       KeyExpectation expected,
       Function<ShardAccess.AttemptSender, CompletableFuture<T>> attempts) {
-    Origin origin = new Origin(CallingThread.current(), ByteBuffer.wrap(key));
-    Write write;
-    synchronized (lines) {
-      write = new Write(lines.computeIfAbsent(origin, first -> new Line(scope.nowNanos())));
-      // A later write can fulfil these conditions after they have failed.
-      write.begin(
-          expected.equals(KeyExpectation.ABSENT) || expected.equals(KeyExpectation.PRESENT));
-    }
-    return CompletableFuture.completedFuture(write)
-        .thenCompose(attempts)
-        .whenComplete((result, failure) -> end(origin, write, failure == null));
+    // A later write can fulfil these conditions after they have failed.
+    boolean mayBeRepeated =
+        expected.equals(KeyExpectation.ABSENT) || expected.equals(KeyExpectation.PRESENT);
+    Write write = enqueue(new Origin(CallingThread.current(), ByteBuffer.wrap(key)), mayBeRepeated);
+    return FutureCombinators.begun(() -> attempts.apply(write))
+        .whenComplete((result, failure) -> write.end(failure == null));
   }
 
-  private void end(Origin origin, Write write, boolean hasResult) {
-    synchronized (lines) {
-      synchronized (write.line) {
-        write.line.open.remove(write.number);
-        if (hasResult) {
-          write.line.advancedNanos = scope.nowNanos();
-        }
-        if (write.line.open.isEmpty()) {
-          lines.remove(origin);
+  private Write enqueue(Origin origin, boolean mayBeRepeated) {
+    while (true) {
+      Line line = lines.computeIfAbsent(origin, first -> new Line(first, scope.nowNanos()));
+      synchronized (line) {
+        if (!line.hasEnded()) {
+          Write write = new Write(line, ++line.lastNumber, mayBeRepeated);
+          write.earlier = line.last;
+          if (line.last != null) {
+            line.last.later = write;
+          }
+          line.last = write;
+          return write;
         }
       }
     }
-    write.sent.complete(null);
-    write.ended.complete(null);
   }
 
   private final class Write implements ShardAccess.AttemptSender {
-    final Line line;
-    final CompletableFuture<Void> sent = new CompletableFuture<>();
-    final CompletableFuture<Void> ended = new CompletableFuture<>();
-    long number;
+    private final Line line;
+    private final long number;
+    private final CompletableFuture<Void> sent = new CompletableFuture<>();
+    private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private boolean delaysLater;
+
+    /** The neighbours among the open writes of the line; null at its ends. */
+    private Write earlier;
+
+    private Write later;
 
     /** The latest attempt; null before the first. */
     private CompletableFuture<Transaction.Outcome> attempt;
 
-    Write(Line line) {
+    Write(Line line, long number, boolean mayBeRepeated) {
       this.line = line;
+      this.number = number;
+      this.delaysLater = mayBeRepeated;
     }
 
-    void begin(boolean mayBeRepeated) {
+    void end(boolean hasResult) {
       synchronized (line) {
-        delaysLater = mayBeRepeated;
-        number = ++line.lastNumber;
-        line.open.put(number, this);
+        if (earlier != null) {
+          earlier.later = later;
+        }
+        if (later != null) {
+          later.earlier = earlier;
+        } else {
+          line.last = earlier;
+        }
+        if (line.hasEnded()) {
+          lines.remove(line.origin);
+        } else if (hasResult) {
+          line.advancedNanos = scope.nowNanos();
+        }
       }
+      sent.complete(null);
+      ended.complete(null);
     }
 
     @Override
@@ -146,9 +173,7 @@ final class KeyWriteOrder {
     }
 
     private Optional<CompletableFuture<?>> obstacle() {
-      Map.Entry<Long, Write> before = line.open.lowerEntry(number);
-      if (before != null) {
-        Write earlier = before.getValue();
+      if (earlier != null) {
         if (attempt != null || earlier.delaysLater) {
           return Optional.of(earlier.ended);
         }
@@ -156,8 +181,8 @@ final class KeyWriteOrder {
       }
       return attempt == null
           ? Optional.empty()
-          : line.open.values().stream()
-              .<CompletableFuture<?>>map(later -> later.attempt)
+          : Stream.iterate(this, Objects::nonNull, write -> write.later)
+              .<CompletableFuture<?>>map(write -> write.attempt)
               .filter(other -> other != null && !other.isDone())
               .findFirst();
     }
