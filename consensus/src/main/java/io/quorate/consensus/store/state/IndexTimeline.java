@@ -58,9 +58,12 @@ final class IndexTimeline {
   /** Removes the mark that leaves the smallest interval, relative to the age of that interval. */
   private void thin() {
     int best = 1;
+    double leastLoss = lossOf(best);
     for (int i = 2; i < count - 1; i++) {
-      if (lossOf(i) < lossOf(best)) {
+      double loss = lossOf(i);
+      if (loss < leastLoss) {
         best = i;
+        leastLoss = loss;
       }
     }
     count--;
