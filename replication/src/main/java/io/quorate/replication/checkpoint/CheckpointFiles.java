@@ -13,7 +13,9 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -53,6 +55,10 @@ final class CheckpointFiles {
   private static final int ATTEMPTS = 10;
   private static final int MAX_MANIFEST_BYTES = 16 << 20;
   private static final int BUFFER_BYTES = 1 << 18;
+  private static final int SMALL_SHARD_BYTES = 1 << 16;
+
+  /** Limits the open files of one thread. */
+  private static final int MAX_GROUP_SHARDS = 32;
 
   private final Storage storage;
   private final String directory;
@@ -210,10 +216,36 @@ final class CheckpointFiles {
 
   /** Writes and forces one shard. */
   ShardInfo writeShard(CheckpointId id, String name, ShardSource source) throws IOException {
-    try (StorageFile file = space.call(() -> storage.create(shardPath(id, name)))) {
+    return writeShards(id, List.of(Map.entry(name, source)).iterator()).getFirst();
+  }
+
+  /**
+   * Writes and forces the next shards of {@code sources}: at least one, and further ones while they
+   * are small. All are written before the first is forced, so that their syncs share the file
+   * system's work on the directory.
+   */
+  List<ShardInfo> writeShards(CheckpointId id, Iterator<Map.Entry<String, ShardSource>> sources)
+      throws IOException {
+    List<ShardInfo> shards = new ArrayList<>();
+    writeGroup(id, sources, shards);
+    return shards;
+  }
+
+  /** Recurses, so that each file stays open until it is forced, and is closed after any failure. */
+  private void writeGroup(
+      CheckpointId id, Iterator<Map.Entry<String, ShardSource>> sources, List<ShardInfo> group)
+      throws IOException {
+    Map.Entry<String, ShardSource> next = sources.next();
+    try (StorageFile file = space.call(() -> storage.create(shardPath(id, next.getKey())))) {
       ShardOutput out = new ShardOutput(file, space, BUFFER_BYTES);
-      source.writeTo(out);
-      return out.finish(name);
+      next.getValue().writeTo(out);
+      group.add(out.finish(next.getKey()));
+      if (sources.hasNext()
+          && group.size() < MAX_GROUP_SHARDS
+          && group.getLast().bytes() <= SMALL_SHARD_BYTES) {
+        writeGroup(id, sources, group);
+      }
+      file.force(true);
     }
   }
 

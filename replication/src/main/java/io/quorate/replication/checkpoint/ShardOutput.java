@@ -46,10 +46,9 @@ final class ShardOutput extends OutputStream {
     }
   }
 
-  /** Makes all of it durable. */
+  /** Writes the buffered bytes. The caller forces the file. */
   ShardInfo finish(String name) {
     drain();
-    file.force(true);
     return digest.finish(name);
   }
 

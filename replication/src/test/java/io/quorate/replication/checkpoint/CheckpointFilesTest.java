@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -65,6 +66,49 @@ class CheckpointFilesTest {
     assertThat(files.info(id(1))).isEqualTo(info);
     assertThat(files.verify(id(1))).isEmpty();
     assertHolds(files, 1);
+  }
+
+  @Test
+  void up_to_32_small_shards_are_written_before_the_first_is_forced() throws IOException {
+    CrashDisk disk = new CrashDisk(1);
+    CheckpointFiles files = new CheckpointFiles(disk, "c");
+    files.prepare(id(1));
+    int before = disk.forces();
+    Set<Integer> forcesAtWrite = new TreeSet<>();
+    Map<String, ShardSource> sources = new TreeMap<>();
+    for (int i = 0; i < 50; i++) {
+      int bytes = i == 39 ? 100_000 : 1_000;
+      sources.put(
+          "w" + (10 + i),
+          out -> {
+            forcesAtWrite.add(disk.forces() - before);
+            out.write(new byte[bytes]);
+          });
+    }
+    var rest = sources.entrySet().iterator();
+
+    assertThat(files.writeShards(id(1), rest)).hasSize(32);
+    assertThat(files.writeShards(id(1), rest)).as("a large shard ends its group").hasSize(8);
+    assertThat(files.writeShards(id(1), rest)).hasSize(10);
+    assertThat(forcesAtWrite).containsExactly(0, 32, 40);
+    assertThat(disk.forces() - before).isEqualTo(50);
+    assertThat(disk.openFiles()).isZero();
+  }
+
+  @Test
+  void a_failed_shard_closes_the_files_of_its_group() {
+    CrashDisk disk = new CrashDisk(1);
+    CheckpointFiles files = new CheckpointFiles(disk, "c");
+    files.prepare(id(1));
+    ShardSource failing =
+        out -> {
+          throw new IOException("the tensor is gone");
+        };
+    var sources = List.of(Map.entry("a", ShardSource.of(new byte[1])), Map.entry("b", failing));
+
+    assertThatThrownBy(() -> files.writeShards(id(1), sources.iterator()))
+        .hasMessage("the tensor is gone");
+    assertThat(disk.openFiles()).isZero();
   }
 
   /** Saves and collects until the disk stops; returns the newest that had returned from commit. */

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
@@ -169,6 +170,34 @@ class CheckpointStoreTest {
       assertThat(cluster.await(cluster.store(0).latest())).contains(info);
       assertThat(cluster.read(0, info, "w1")).isEqualTo(bytes(7, 1));
       assertThat(cluster.read(0, info, "empty")).isEmpty();
+    }
+  }
+
+  @Test
+  void each_of_many_small_shards_is_reported_once_and_survives_a_crash() {
+    try (Cluster cluster = new Cluster(4, 1)) {
+      Map<String, ShardSource> shards = new TreeMap<>();
+      for (int i = 0; i < 200; i++) {
+        shards.put("f" + i, ShardSource.of(new byte[] {(byte) i}));
+      }
+      List<ShardInfo> reported = new ArrayList<>();
+      SaveProgress progress =
+          new SaveProgress() {
+            @Override
+            public void shardWritten(ShardInfo shard, int done, int total) {
+              reported.add(shard);
+            }
+          };
+
+      CheckpointInfo info = cluster.await(cluster.store(0).save(1, Map.of(), shards, progress));
+      cluster.simulation.run(Duration.ofMillis(10));
+      cluster.nodes.get(0).crash();
+      cluster.nodes.get(0).restart();
+
+      assertThat(reported).hasSize(200).containsExactlyInAnyOrderElementsOf(info.shards());
+      for (int i = 0; i < 200; i++) {
+        assertThat(cluster.read(0, info, "f" + i)).containsExactly((byte) i);
+      }
     }
   }
 

@@ -36,6 +36,8 @@ public final class CrashDisk implements Storage {
   private final List<NameChange> changes = new ArrayList<>();
   private final Map<String, Boolean> directories = new TreeMap<>();
   private long calls;
+  private int forces;
+  private int openFiles;
   private long crashAt = Long.MAX_VALUE;
   private long usable = Long.MAX_VALUE;
   private boolean failForce;
@@ -48,6 +50,16 @@ public final class CrashDisk implements Storage {
   /** Changing calls so far. */
   public synchronized long calls() {
     return calls;
+  }
+
+  /** The number of files that were forced so far. */
+  public synchronized int forces() {
+    return forces;
+  }
+
+  /** The number of handles that are not closed. */
+  public synchronized int openFiles() {
+    return openFiles;
   }
 
   /** Stops the machine at the {@code call}th changing call from now on, at 1. */
@@ -255,6 +267,7 @@ public final class CrashDisk implements Storage {
     private Handle(String path, Inode inode) {
       this.path = path;
       this.inode = inode;
+      openFiles++;
     }
 
     @Override
@@ -320,12 +333,17 @@ public final class CrashDisk implements Storage {
         if (failForce) {
           throw new StorageException("force " + path + ": input/output error");
         }
+        forces++;
         inode.durable = inode.current.clone();
         inode.unsynced.clear();
       }
     }
 
     @Override
-    public void close() {}
+    public void close() {
+      synchronized (CrashDisk.this) {
+        openFiles--;
+      }
+    }
   }
 }

@@ -216,9 +216,9 @@ class MutantsTest {
             LOCAL + "p25_after_a_failed_force_nothing_more_is_written_and_reads_go_on"),
         new Bug(
             "shards are not forced before the manifest",
-            "checkpoint/ShardOutput",
-            "    file.force(true);",
-            "",
+            "checkpoint/CheckpointFiles",
+            "group);\n      }\n      file.force(true);",
+            "group);\n      }",
             "checkpoint.CheckpointFilesTest#"
                 + "p34_a_crash_at_any_point_leaves_the_newest_committed_one_whole"),
         new Bug(
