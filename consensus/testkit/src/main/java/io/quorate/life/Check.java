@@ -19,8 +19,9 @@ public enum Check {
   /** Afterwards, disks, heaps, traffic and tasks are like those of a fresh cluster. */
   REST,
   /**
-   * While a connected majority has run for 15 s, its nodes stay ready and 99 % of their probes
-   * succeed, even during operations. See {@link LifeOptions#withAvailabilityCheck}.
+   * Once at most one of three or more nodes has been impaired for 15 s, the others stay ready and
+   * 99 % of their probes succeed, even during operations. See {@link
+   * LifeOptions#withAvailabilityCheck}.
    *
    * @since 0.2.0
    */
