@@ -7,7 +7,10 @@ public interface SaveProgress {
   /** Hears nothing. */
   SaveProgress NONE = new SaveProgress() {};
 
-  /** A shard is on this node's disk; {@code done} of {@code total} are. */
+  /**
+   * A shard is on this node's disk; {@code done} of {@code total} are. Small shards are synced in
+   * groups, and are reported after the last of their group.
+   */
   default void shardWritten(ShardInfo shard, int done, int total) {}
 
   /** The checkpoint exists on this node. */
