@@ -72,7 +72,9 @@ final class KeyWriteOrder {
     // A later write can fulfil these conditions after they have failed.
     boolean mayBeRepeated =
         expected.equals(KeyExpectation.ABSENT) || expected.equals(KeyExpectation.PRESENT);
-    Write write = enqueue(new Origin(CallingThread.current(), ByteBuffer.wrap(key)), mayBeRepeated);
+    // A user's codec may return an array that the caller reuses.
+    Origin origin = new Origin(CallingThread.current(), ByteBuffer.wrap(key.clone()));
+    Write write = enqueue(origin, mayBeRepeated);
     return FutureCombinators.begun(() -> attempts.apply(write))
         .whenComplete((result, failure) -> write.end(failure == null));
   }

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The order of writes on real threads, where callers and event loops meet. */
-@Timeout(120)
+@Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class KeyWriteOrderTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
   private static final Outcome HELD = new Outcome(true, 1);
@@ -101,6 +101,20 @@ class KeyWriteOrderTest {
 
     assertThat(write(1, KeyExpectation.ANYTHING, this::answerSoon)).succeedsWithin(LIMIT);
     assertThat(List.copyOf(events)).isEqualTo(expected);
+  }
+
+  @Test
+  void a_key_can_be_written_again_after_its_array_was_reused() {
+    byte[] reused = key(1);
+    CompletableFuture<Outcome> firstResult = new CompletableFuture<>();
+    CompletableFuture<Outcome> first =
+        order.run(reused, KeyExpectation.ANYTHING, sent(firstResult));
+    reused[0] = 2;
+    firstResult.complete(HELD);
+    reused[0] = 1;
+
+    assertThat(first).isCompleted();
+    assertThat(write(1, KeyExpectation.ANYTHING, this::answerSoon)).succeedsWithin(LIMIT);
   }
 
   private CompletableFuture<Outcome> write(
