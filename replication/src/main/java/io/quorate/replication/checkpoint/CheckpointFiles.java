@@ -13,7 +13,6 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -36,8 +35,8 @@ import org.slf4j.LoggerFactory;
  * DIRECTORY/spare          an empty marker, present until an application opens the store here
  * </pre>
  *
- * <p>A directory without a manifest is a save that did not finish, or a deletion that did not
- * (the manifest goes first); {@link #sweep} removes it unless somebody holds its lock. A damaged
+ * <p>A directory without a manifest is a save that did not finish, or a deletion that did not (the
+ * manifest goes first); {@link #sweep} removes it unless somebody holds its lock. A damaged
  * checkpoint keeps its files under the manifest name {@code manifest.bad}, for a person to look at.
  *
  * <p>All methods block. Different shards may be written by different threads; everything else
@@ -50,15 +49,13 @@ final class CheckpointFiles {
   private static final String PIN = "pinned";
   private static final String ARCHIVED = "archived";
   private static final String SPARE = "spare";
+
   /** Not a shard name: shards are kept apart from our own files by this prefix. */
   private static final String SHARD_PREFIX = "shard-";
+
   private static final int ATTEMPTS = 10;
   private static final int MAX_MANIFEST_BYTES = 16 << 20;
   private static final int BUFFER_BYTES = 1 << 18;
-  private static final int SMALL_SHARD_BYTES = 1 << 16;
-
-  /** Limits the open files of one thread. */
-  private static final int MAX_GROUP_SHARDS = 32;
 
   private final Storage storage;
   private final String directory;
@@ -155,11 +152,10 @@ final class CheckpointFiles {
   /** Makes room for the shards of {@code id}. */
   void prepare(CheckpointId id) {
     listing.invalidate(id);
-    space.run(
-        () -> {
-          createDirectory(id);
-          locks.take(path(id));
-        });
+    space.run(() -> {
+      createDirectory(id);
+      locks.take(path(id));
+    });
   }
 
   /**
@@ -170,11 +166,10 @@ final class CheckpointFiles {
    */
   boolean prepareDownload(CheckpointInfo info) {
     CheckpointId id = info.id();
-    space.run(
-        () -> {
-          createDirectory(id);
-          locks.takeBeyondClose(path(id));
-        });
+    space.run(() -> {
+      createDirectory(id);
+      locks.takeBeyondClose(path(id));
+    });
     boolean isNeeded = false;
     try {
       if (!(isCommitted(id) && judge(id).isGood() && info(id).equals(info))) {
@@ -216,34 +211,31 @@ final class CheckpointFiles {
 
   /** Writes and forces one shard. */
   ShardInfo writeShard(CheckpointId id, String name, ShardSource source) throws IOException {
-    return writeShards(id, List.of(Map.entry(name, source)).iterator()).getFirst();
+    return writeShards(id, List.of(Map.entry(name, source))).getFirst();
   }
 
   /**
-   * Writes and forces the next shards of {@code sources}: at least one, and further ones while they
-   * are small. All are written before the first is forced, so that their syncs share the file
-   * system's work on the directory.
+   * Writes and forces some shards, at least one. All are written before the first is forced, so
+   * that their syncs share the file system's work on the directory.
    */
-  List<ShardInfo> writeShards(CheckpointId id, Iterator<Map.Entry<String, ShardSource>> sources)
+  List<ShardInfo> writeShards(CheckpointId id, List<Map.Entry<String, ShardSource>> sources)
       throws IOException {
-    List<ShardInfo> shards = new ArrayList<>();
-    writeGroup(id, sources, shards);
-    return shards;
+    List<ShardInfo> written = new ArrayList<>();
+    writeRest(id, sources, written);
+    return written;
   }
 
   /** Recurses, so that each file stays open until it is forced, and is closed after any failure. */
-  private void writeGroup(
-      CheckpointId id, Iterator<Map.Entry<String, ShardSource>> sources, List<ShardInfo> group)
+  private void writeRest(
+      CheckpointId id, List<Map.Entry<String, ShardSource>> sources, List<ShardInfo> written)
       throws IOException {
-    Map.Entry<String, ShardSource> next = sources.next();
+    Map.Entry<String, ShardSource> next = sources.get(written.size());
     try (StorageFile file = space.call(() -> storage.create(shardPath(id, next.getKey())))) {
       ShardOutput out = new ShardOutput(file, space, BUFFER_BYTES);
       next.getValue().writeTo(out);
-      group.add(out.finish(next.getKey()));
-      if (sources.hasNext()
-          && group.size() < MAX_GROUP_SHARDS
-          && group.getLast().bytes() <= SMALL_SHARD_BYTES) {
-        writeGroup(id, sources, group);
+      written.add(out.finish(next.getKey()));
+      if (written.size() < sources.size()) {
+        writeRest(id, sources, written);
       }
       file.force(true);
     }
@@ -335,7 +327,10 @@ final class CheckpointFiles {
       file.read(0, ByteBuffer.wrap(bytes));
       if (ManifestCodec.isNewer(bytes)) {
         throw new StorageException(
-            path + " was written by a newer release, in form " + bytes[0] + "; the file was not"
+            path
+                + " was written by a newer release, in form "
+                + bytes[0]
+                + "; the file was not"
                 + " changed");
       }
       CheckpointInfo info = ManifestCodec.INSTANCE.decode(bytes);
@@ -372,7 +367,8 @@ final class CheckpointFiles {
       CheckpointInfo info = info(id);
       for (ShardInfo shard : info.shards()) {
         if (!storage.exists(shardPath(id, shard.name()))) {
-          return new CheckpointVerdict(CheckpointVerdict.State.INCOMPLETE, "shard " + shard.name() + " is missing");
+          return new CheckpointVerdict(
+              CheckpointVerdict.State.INCOMPLETE, "shard " + shard.name() + " is missing");
         }
       }
       verifyShards(info);

@@ -7,10 +7,7 @@ public interface SaveProgress {
   /** Hears nothing. */
   SaveProgress NONE = new SaveProgress() {};
 
-  /**
-   * A shard is on this node's disk; {@code done} of {@code total} are. Small shards are synced in
-   * groups, and are reported after the last of their group.
-   */
+  /** A shard is on this node's disk; {@code done} of {@code total} are. */
   default void shardWritten(ShardInfo shard, int done, int total) {}
 
   /** The checkpoint exists on this node. */

@@ -16,6 +16,6 @@ public interface ShardSource {
 
   /** A shard of {@code bytes}, which are not copied: do not modify. */
   static ShardSource of(byte[] bytes) {
-    return out -> out.write(bytes);
+    return new ArrayShardSource(bytes);
   }
 }

@@ -3,17 +3,23 @@ package io.quorate.replication.checkpoint;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import java.util.ArrayList;
-import java.util.Iterator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
-import java.util.stream.IntStream;
 
 /** Writes the shards of one checkpoint, several at a time. Owned by the event loop. */
 final class ShardWriter {
+  private static final int SMALL_SHARD_BYTES = 1 << 16;
+
+  /** Limits the open files of one lane. */
+  private static final int MAX_GROUP_SHARDS = 16;
+
+  /** The shards that one task writes and then forces. */
+  record Group(int lane, List<Map.Entry<String, ShardSource>> sources) {}
+
   private final Scope scope;
   private final CheckpointFiles files;
   private final StreamThreadAllocator threadAllocator;
@@ -44,19 +50,19 @@ final class ShardWriter {
       taken.add(threadAllocator.take());
     }
     SortedMap<String, ShardInfo> written = new TreeMap<>();
-    Consumer<ShardInfo> onWritten =
-        shard -> {
-          written.put(shard.name(), shard);
-          progress.shardWritten(shard, written.size(), sources.size());
-        };
-    List<Map.Entry<String, ShardSource>> entries = List.copyOf(sources.entrySet());
     List<CompletableFuture<Void>> all = new ArrayList<>();
-    for (int lane : taken) {
-      Iterator<Map.Entry<String, ShardSource>> share =
-          IntStream.iterate(all.size(), i -> i < entries.size(), i -> i + taken.size())
-              .mapToObj(entries::get)
-              .iterator();
-      all.add(writeOn(lane, id, share, onWritten));
+    for (Group group : groups(sources, taken)) {
+      all.add(
+          scope
+              .blocking(
+                  threadAllocator.executor(group.lane()),
+                  () -> files.writeShards(id, group.sources()))
+              .thenAccept(shards -> {
+                for (ShardInfo shard : shards) {
+                  written.put(shard.name(), shard);
+                  progress.shardWritten(shard, written.size(), sources.size());
+                }
+              }));
     }
     // All writes must have ended before the directory may be changed again.
     return FutureCombinators.all(all)
@@ -64,19 +70,29 @@ final class ShardWriter {
         .thenApply(done -> List.copyOf(written.values()));
   }
 
-  /** Writes one lane's {@code share} of the shards, group by group, until a write fails. */
-  private CompletableFuture<Void> writeOn(
-      int lane,
-      CheckpointId id,
-      Iterator<Map.Entry<String, ShardSource>> share,
-      Consumer<ShardInfo> onWritten) {
-    return scope
-        .blocking(threadAllocator.executor(lane), () -> files.writeShards(id, share))
-        .thenCompose(group -> {
-          group.forEach(onWritten);
-          return share.hasNext()
-              ? writeOn(lane, id, share, onWritten)
-              : CompletableFuture.completedFuture(null);
-        });
+  /**
+   * Deals the shards to the lanes in turn. Only small arrays share a group, since a user's source
+   * may be slow, fail, or wait for the progress of an earlier shard.
+   */
+  static List<Group> groups(SortedMap<String, ShardSource> sources, List<Integer> lanes) {
+    List<Group> groups = new ArrayList<>();
+    Map<Integer, Group> shared = new HashMap<>();
+    int number = 0;
+    for (Map.Entry<String, ShardSource> source : sources.entrySet()) {
+      int lane = lanes.get(number++ % lanes.size());
+      boolean isSmall =
+          source.getValue() instanceof ArrayShardSource array
+              && array.length() <= SMALL_SHARD_BYTES;
+      Group group = isSmall ? shared.get(lane) : null;
+      if (group == null || group.sources().size() == MAX_GROUP_SHARDS) {
+        group = new Group(lane, new ArrayList<>());
+        groups.add(group);
+        if (isSmall) {
+          shared.put(lane, group);
+        }
+      }
+      group.sources().add(source);
+    }
+    return groups;
   }
 }

@@ -17,7 +17,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -69,29 +68,20 @@ class CheckpointFilesTest {
   }
 
   @Test
-  void up_to_32_small_shards_are_written_before_the_first_is_forced() throws IOException {
+  void all_shards_of_a_group_are_written_before_the_first_is_forced() throws IOException {
     CrashDisk disk = new CrashDisk(1);
     CheckpointFiles files = new CheckpointFiles(disk, "c");
     files.prepare(id(1));
     int before = disk.forces();
-    Set<Integer> forcesAtWrite = new TreeSet<>();
-    Map<String, ShardSource> sources = new TreeMap<>();
-    for (int i = 0; i < 50; i++) {
-      int bytes = i == 39 ? 100_000 : 1_000;
-      sources.put(
-          "w" + (10 + i),
-          out -> {
-            forcesAtWrite.add(disk.forces() - before);
-            out.write(new byte[bytes]);
-          });
-    }
-    var rest = sources.entrySet().iterator();
+    List<Integer> forcesAtWrite = new ArrayList<>();
+    ShardSource source = out -> forcesAtWrite.add(disk.forces() - before);
+    var sources = List.of(Map.entry("a", source), Map.entry("b", source), Map.entry("c", source));
 
-    assertThat(files.writeShards(id(1), rest)).hasSize(32);
-    assertThat(files.writeShards(id(1), rest)).as("a large shard ends its group").hasSize(8);
-    assertThat(files.writeShards(id(1), rest)).hasSize(10);
-    assertThat(forcesAtWrite).containsExactly(0, 32, 40);
-    assertThat(disk.forces() - before).isEqualTo(50);
+    assertThat(files.writeShards(id(1), sources))
+        .extracting(ShardInfo::name)
+        .containsExactly("a", "b", "c");
+    assertThat(forcesAtWrite).containsExactly(0, 0, 0);
+    assertThat(disk.forces() - before).isEqualTo(3);
     assertThat(disk.openFiles()).isZero();
   }
 
@@ -106,8 +96,7 @@ class CheckpointFilesTest {
         };
     var sources = List.of(Map.entry("a", ShardSource.of(new byte[1])), Map.entry("b", failing));
 
-    assertThatThrownBy(() -> files.writeShards(id(1), sources.iterator()))
-        .hasMessage("the tensor is gone");
+    assertThatThrownBy(() -> files.writeShards(id(1), sources)).hasMessage("the tensor is gone");
     assertThat(disk.openFiles()).isZero();
   }
 
@@ -134,8 +123,7 @@ class CheckpointFilesTest {
 
   @Tag("slow")
   @Test
-  void p34_a_crash_at_any_point_leaves_the_newest_committed_one_whole()
-      throws IOException {
+  void p34_a_crash_at_any_point_leaves_the_newest_committed_one_whole() throws IOException {
     int points = 0;
     for (int seed = 0; points < Scale.of(250, 1_000); seed++) {
       CrashDisk disk = new CrashDisk(seed);
@@ -172,8 +160,7 @@ class CheckpointFilesTest {
       ShardDigest digest = new ShardDigest();
       digest.update(bytes, 0, bytes.length);
       files.writeChunk(id(1), "w0", 0, bytes);
-      files.commit(
-          new CheckpointInfo(id(1), 1, 1, new TreeMap<>(), List.of(digest.finish("w0"))));
+      files.commit(new CheckpointInfo(id(1), 1, 1, new TreeMap<>(), List.of(digest.finish("w0"))));
       disk.restart();
       torn += new CheckpointFiles(disk, "c").verify(id(1)).isPresent() ? 1 : 0;
     }
@@ -262,7 +249,10 @@ class CheckpointFilesTest {
   void the_bytes_of_a_manifest_are_pinned() {
     CheckpointInfo info =
         new CheckpointInfo(
-            id(1), 2, 3, new TreeMap<>(Map.of("k", "v")),
+            id(1),
+            2,
+            3,
+            new TreeMap<>(Map.of("k", "v")),
             List.of(new ShardInfo("w", 4, 5, "00".repeat(32))));
 
     assertThat(HexFormat.of().formatHex(ManifestCodec.INSTANCE.encode(info)))

@@ -217,8 +217,8 @@ class MutantsTest {
         new Bug(
             "shards are not forced before the manifest",
             "checkpoint/CheckpointFiles",
-            "group);\n      }\n      file.force(true);",
-            "group);\n      }",
+            "written);\n      }\n      file.force(true);",
+            "written);\n      }",
             "checkpoint.CheckpointFilesTest#"
                 + "p34_a_crash_at_any_point_leaves_the_newest_committed_one_whole"),
         new Bug(
