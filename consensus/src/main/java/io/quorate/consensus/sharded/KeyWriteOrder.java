@@ -3,7 +3,6 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.core.RefusedException;
-import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import java.nio.ByteBuffer;
 import java.util.Objects;
@@ -75,7 +74,8 @@ final class KeyWriteOrder {
     // A user's codec may return an array that the caller reuses.
     Origin origin = new Origin(CallingThread.current(), ByteBuffer.wrap(key.clone()));
     Write write = enqueue(origin, mayBeRepeated);
-    return FutureCombinators.begun(() -> attempts.apply(write))
+    return CompletableFuture.completedFuture(write)
+        .thenCompose(attempts)
         .whenComplete((result, failure) -> write.end(failure == null));
   }
 

@@ -117,6 +117,17 @@ class KeyWriteOrderTest {
     assertThat(write(1, KeyExpectation.ANYTHING, this::answerSoon)).succeedsWithin(LIMIT);
   }
 
+  @Test
+  void an_error_in_an_attempt_fails_only_its_own_write() {
+    Supplier<CompletableFuture<Outcome>> broken =
+        () -> {
+          throw new StackOverflowError();
+        };
+
+    assertThat(write(1, KeyExpectation.PRESENT, broken)).isCompletedExceptionally();
+    assertThat(write(1, KeyExpectation.ANYTHING, this::answerSoon)).succeedsWithin(LIMIT);
+  }
+
   private CompletableFuture<Outcome> write(
       int key, KeyExpectation expected, Supplier<CompletableFuture<Outcome>> commit) {
     return order.run(key(key), expected, sender -> sender.send(commit));
