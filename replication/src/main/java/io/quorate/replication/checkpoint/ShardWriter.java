@@ -14,8 +14,8 @@ import java.util.concurrent.CompletableFuture;
 final class ShardWriter {
   private static final int SMALL_SHARD_BYTES = 1 << 16;
 
-  /** Limits the open files of one lane. */
-  private static final int MAX_GROUP_SHARDS = 16;
+  /** The open files of all lanes of one save; the largest parallelism needs as many. */
+  private static final int MAX_OPEN_FILES = 64;
 
   /** The shards that one task writes and then forces. */
   record Group(int lane, List<Map.Entry<String, ShardSource>> sources) {}
@@ -84,7 +84,7 @@ final class ShardWriter {
           source.getValue() instanceof ArrayShardSource array
               && array.length() <= SMALL_SHARD_BYTES;
       Group group = isSmall ? shared.get(lane) : null;
-      if (group == null || group.sources().size() == MAX_GROUP_SHARDS) {
+      if (group == null || group.sources().size() >= MAX_OPEN_FILES / lanes.size()) {
         group = new Group(lane, new ArrayList<>());
         groups.add(group);
         if (isSmall) {

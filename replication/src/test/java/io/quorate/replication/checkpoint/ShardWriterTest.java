@@ -15,15 +15,15 @@ class ShardWriterTest {
   private static final ShardSource OWN = out -> out.write(1);
 
   @Test
-  void small_arrays_share_tasks_of_up_to_16_on_each_lane() {
+  void small_arrays_share_tasks_that_keep_at_most_64_files_open_together() {
     SortedMap<String, ShardSource> sources = new TreeMap<>();
-    for (int i = 0; i < 41; i++) {
+    for (int i = 0; i < 73; i++) {
       sources.put("f" + i, SMALL);
     }
 
     assertThat(ShardWriter.groups(sources, List.of(3, 5)))
         .map(group -> group.sources().size() + " on " + group.lane())
-        .containsExactly("16 on 3", "16 on 5", "5 on 3", "4 on 5");
+        .containsExactly("32 on 3", "32 on 5", "5 on 3", "4 on 5");
   }
 
   @Test
