@@ -3,7 +3,6 @@ package io.quorate.replication.checkpoint;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -76,7 +75,7 @@ final class ShardWriter {
    */
   static List<Group> groups(SortedMap<String, ShardSource> sources, List<Integer> lanes) {
     List<Group> groups = new ArrayList<>();
-    Map<Integer, Group> shared = new HashMap<>();
+    Map<Integer, Group> shared = new TreeMap<>();
     int number = 0;
     for (Map.Entry<String, ShardSource> source : sources.entrySet()) {
       int lane = lanes.get(number++ % lanes.size());
