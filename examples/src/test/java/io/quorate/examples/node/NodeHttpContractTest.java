@@ -13,6 +13,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -464,9 +466,9 @@ class NodeHttpContractTest {
   void status_is_json_of_the_promised_types_and_names_one_leader() throws Exception {
     sendOnce(1, "PUT", "/strong/leader", "v");
     Set<String> leaders = new HashSet<>();
+    List<JsonObject> statuses = statusesOfOneTerm();
     for (int node = 1; node <= 3; node++) {
-      cluster.leader(node);
-      JsonObject status = cluster.status(node);
+      JsonObject status = statuses.get(node - 1);
       assertThat(status.get("id").getAsString()).isEqualTo("n" + node);
       assertThat(status.get("role").getAsString()).isIn("leader", "follower");
       assertThat(status.get("term").getAsBigDecimal().scale()).isZero();
@@ -476,6 +478,19 @@ class NodeHttpContractTest {
       leaders.add(status.get("leader").getAsString());
     }
     assertThat(leaders).hasSize(1);
+  }
+
+  /** Asks again after an election, which a busy machine can cause between two requests. */
+  private List<JsonObject> statusesOfOneTerm() throws Exception {
+    for (int round = 0; round < 600; round++) {
+      List<JsonObject> statuses = List.of(cluster.status(1), cluster.status(2), cluster.status(3));
+      if (statuses.stream().noneMatch(status -> status.get("leader").isJsonNull())
+          && statuses.stream().map(status -> status.get("term")).distinct().count() == 1) {
+        return statuses;
+      }
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+    }
+    throw new AssertionError("the nodes have had no common term with a leader for a minute");
   }
 
   @Test
