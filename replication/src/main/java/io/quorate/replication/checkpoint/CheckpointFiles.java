@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
  * DIRECTORY/spare          an empty marker, present until an application opens the store here
  * </pre>
  *
- * <p>A directory without a manifest is a save that did not finish, or a deletion that did not (the
- * manifest goes first); {@link #sweep} removes it unless somebody holds its lock. A damaged
+ * <p>A directory without a manifest is a save that did not finish, or a deletion that did not
+ * (the manifest goes first); {@link #sweep} removes it unless somebody holds its lock. A damaged
  * checkpoint keeps its files under the manifest name {@code manifest.bad}, for a person to look at.
  *
  * <p>All methods block. Different shards may be written by different threads; everything else
@@ -49,10 +49,8 @@ final class CheckpointFiles {
   private static final String PIN = "pinned";
   private static final String ARCHIVED = "archived";
   private static final String SPARE = "spare";
-
   /** Not a shard name: shards are kept apart from our own files by this prefix. */
   private static final String SHARD_PREFIX = "shard-";
-
   private static final int ATTEMPTS = 10;
   private static final int MAX_MANIFEST_BYTES = 16 << 20;
   private static final int BUFFER_BYTES = 1 << 18;
@@ -152,10 +150,11 @@ final class CheckpointFiles {
   /** Makes room for the shards of {@code id}. */
   void prepare(CheckpointId id) {
     listing.invalidate(id);
-    space.run(() -> {
-      createDirectory(id);
-      locks.take(path(id));
-    });
+    space.run(
+        () -> {
+          createDirectory(id);
+          locks.take(path(id));
+        });
   }
 
   /**
@@ -166,10 +165,11 @@ final class CheckpointFiles {
    */
   boolean prepareDownload(CheckpointInfo info) {
     CheckpointId id = info.id();
-    space.run(() -> {
-      createDirectory(id);
-      locks.takeBeyondClose(path(id));
-    });
+    space.run(
+        () -> {
+          createDirectory(id);
+          locks.takeBeyondClose(path(id));
+        });
     boolean isNeeded = false;
     try {
       if (!(isCommitted(id) && judge(id).isGood() && info(id).equals(info))) {
@@ -327,10 +327,7 @@ final class CheckpointFiles {
       file.read(0, ByteBuffer.wrap(bytes));
       if (ManifestCodec.isNewer(bytes)) {
         throw new StorageException(
-            path
-                + " was written by a newer release, in form "
-                + bytes[0]
-                + "; the file was not"
+            path + " was written by a newer release, in form " + bytes[0] + "; the file was not"
                 + " changed");
       }
       CheckpointInfo info = ManifestCodec.INSTANCE.decode(bytes);
@@ -367,8 +364,7 @@ final class CheckpointFiles {
       CheckpointInfo info = info(id);
       for (ShardInfo shard : info.shards()) {
         if (!storage.exists(shardPath(id, shard.name()))) {
-          return new CheckpointVerdict(
-              CheckpointVerdict.State.INCOMPLETE, "shard " + shard.name() + " is missing");
+          return new CheckpointVerdict(CheckpointVerdict.State.INCOMPLETE, "shard " + shard.name() + " is missing");
         }
       }
       verifyShards(info);

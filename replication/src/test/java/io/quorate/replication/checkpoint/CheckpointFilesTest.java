@@ -123,7 +123,8 @@ class CheckpointFilesTest {
 
   @Tag("slow")
   @Test
-  void p34_a_crash_at_any_point_leaves_the_newest_committed_one_whole() throws IOException {
+  void p34_a_crash_at_any_point_leaves_the_newest_committed_one_whole()
+      throws IOException {
     int points = 0;
     for (int seed = 0; points < Scale.of(250, 1_000); seed++) {
       CrashDisk disk = new CrashDisk(seed);
@@ -160,7 +161,8 @@ class CheckpointFilesTest {
       ShardDigest digest = new ShardDigest();
       digest.update(bytes, 0, bytes.length);
       files.writeChunk(id(1), "w0", 0, bytes);
-      files.commit(new CheckpointInfo(id(1), 1, 1, new TreeMap<>(), List.of(digest.finish("w0"))));
+      files.commit(
+          new CheckpointInfo(id(1), 1, 1, new TreeMap<>(), List.of(digest.finish("w0"))));
       disk.restart();
       torn += new CheckpointFiles(disk, "c").verify(id(1)).isPresent() ? 1 : 0;
     }
@@ -249,10 +251,7 @@ class CheckpointFilesTest {
   void the_bytes_of_a_manifest_are_pinned() {
     CheckpointInfo info =
         new CheckpointInfo(
-            id(1),
-            2,
-            3,
-            new TreeMap<>(Map.of("k", "v")),
+            id(1), 2, 3, new TreeMap<>(Map.of("k", "v")),
             List.of(new ShardInfo("w", 4, 5, "00".repeat(32))));
 
     assertThat(HexFormat.of().formatHex(ManifestCodec.INSTANCE.encode(info)))
