@@ -95,8 +95,6 @@ class ReadmeFiguresTest {
     return switch (link.group(1)) {
       case "serving: an ONNX model with 1 million parameters, over HTTP" ->
           rates(source.row("dense", "52 s", "FastAPI with batches"), "Quorate", "peer");
-      case "serving: a ranker whose limit is the runtime" ->
-          rates(source.row("ranker", "8 s", "FastAPI"), "Quorate", "peer");
       case "training: a step with 1 million parameters on two nodes" ->
           figures(
               source.row("1 million"),
@@ -113,6 +111,8 @@ class ReadmeFiguresTest {
           rates(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"), "Quorate", "hazelcast");
       case "topics: messages of 100 B, three replicas, fsynced" ->
           rates(source.row("messages, 100 B", "4096"), "Quorate", "Kafka without syncs");
+      case "locks: holders of one lock, with 64 callers" ->
+          rates(source.row("a holder of a lock", "64"), "Quorate", "Curator");
       case "circuit breaker: CPU time of a timed call" ->
           figures(
               source.row("closed breaker, failure rate and slow calls"), "Quorate", "resilience4j");
