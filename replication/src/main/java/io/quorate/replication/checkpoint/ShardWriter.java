@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 final class ShardWriter {
   private static final int SMALL_SHARD_BYTES = 1 << 16;
 
-  /** The open files of all lanes of one save; the largest parallelism needs as many. */
+  /** The most files that one save keeps open. Equals the largest allowed parallelism. */
   private static final int MAX_OPEN_FILES = 64;
 
   /** The shards that one task writes and then forces. */
