@@ -7,7 +7,7 @@
   <!-- Without the parent, whose managed versions of test libraries would become those of the importing project. -->
   <groupId>io.quorate</groupId>
   <artifactId>quorate-bom</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0-SNAPSHOT</version>
   <packaging>pom</packaging>
 
   <name>Quorate bill of materials</name>

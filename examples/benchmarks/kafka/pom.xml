@@ -7,7 +7,7 @@
 
   <groupId>io.quorate</groupId>
   <artifactId>quorate-kafka-peer</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>The jars of a Kafka broker</name>
 

@@ -11,7 +11,7 @@
 
   <properties>
     <boot.version>4.2.1</boot.version>
-    <quorate.version>0.4.0</quorate.version>
+    <quorate.version>0.5.0-SNAPSHOT</quorate.version>
     <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
