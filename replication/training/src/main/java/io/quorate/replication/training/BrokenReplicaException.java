@@ -1,0 +1,17 @@
+package io.quorate.replication.training;
+
+import java.io.Serial;
+
+/**
+ * A {@link Replica} can no longer compute, for example because its GPU has failed. Its worker
+ * leaves the job, and the other workers continue.
+ *
+ * @since 0.5.0
+ */
+public final class BrokenReplicaException extends RuntimeException {
+  @Serial private static final long serialVersionUID = 1;
+
+  public BrokenReplicaException(String message, Throwable cause) {
+    super(message, cause);
+  }
+}

@@ -1,0 +1,86 @@
+package io.quorate.replication.training;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.util.List;
+
+/**
+ * A worker's copy of a model: its parameters and the optimizer's state, wherever they are kept, for
+ * example on a GPU. The master of a job of replicas only schedules and commits steps.
+ *
+ * <p>The state is a list of vectors: first the parameters, and then the optimizer's {@linkplain
+ * Optimizer#slots slots}. Each vector has the order and the size of the {@link #layout}. Replicas
+ * with equal states must have equal states after equal calls of {@link #apply}.
+ *
+ * <p>The library makes one call at a time, on a platform thread that may block. Only {@link
+ * #newVector}, {@link #allocateBucket} and the methods of vectors may be called beside another
+ * call. Any method may throw {@link BrokenReplicaException}. The application closes the replica
+ * after the job has ended.
+ *
+ * @param <B> a batch, as {@link BatchSource} makes it
+ * @since 0.5.0
+ */
+public interface Replica<B> extends AutoCloseable {
+  /**
+   * The gradient of one batch.
+   *
+   * @param loss the sums of the examples' losses and weights
+   * @param sum the finite sum of the examples' gradients, which the receiver closes
+   */
+  record Gradient(Loss loss, ReplicaVector sum) {}
+
+  /** The names and shapes of the tensors that training changes. */
+  ParameterLayout layout();
+
+  /** As {@link GradientFunction#frozenDigest}. */
+  default String frozenDigest() {
+    return "";
+  }
+
+  /**
+   * Checks an optimizer before the first step.
+   *
+   * @throws IllegalArgumentException if {@link #apply} cannot follow it
+   */
+  default void check(Optimizer optimizer) {}
+
+  /**
+   * Computes the gradient of a batch, and changes no state.
+   *
+   * @throws Exception as {@link GradientFunction#compute} does
+   */
+  Gradient gradient(B batch, StepContext context) throws Exception;
+
+  /**
+   * Takes a committed step, as {@link Optimizer#apply} describes.
+   *
+   * @param total the sum over all shards, which the caller closes
+   */
+  void apply(ReplicaVector total, double weight, Optimizer optimizer, long step);
+
+  /**
+   * Copies the parameters and the first {@code slots} vectors of the optimizer. Later steps do not
+   * change the copies, which the caller closes.
+   */
+  List<ReplicaVector> snapshot(int slots);
+
+  /**
+   * Replaces the state. Slots that the list lacks become zero, and an empty list restores the
+   * model's initial parameters. The caller closes the vectors.
+   */
+  void restore(List<ReplicaVector> state);
+
+  /** Creates a vector of zeros, which the caller closes. */
+  ReplicaVector newVector();
+
+  /**
+   * Allocates the memory that vectors read and write fastest, such as pinned memory beside a GPU.
+   * It is freed with {@code arena}. This call may be slow, so buckets should be reused.
+   */
+  default MemorySegment allocateBucket(long bytes, Arena arena) {
+    return arena.allocate(bytes, Long.BYTES);
+  }
+
+  @Override
+  void close();
+}
