@@ -96,6 +96,7 @@ final class RegistryReplica {
     metrics.describe(MISSING, "Versions that have users, and are not loaded on this node.");
     metrics.gauge(MISSING, () -> missing);
     context.copy().listen(this::onChange);
+    server.deviceFailure().thenRun(() -> context.scope().offer(this::suspectTrials));
     context
         .scope()
         .then(
@@ -107,6 +108,12 @@ final class RegistryReplica {
             });
     context.scope().every(TICK_NANOS, this::tick);
     context.scope().every(SWEEP_NANOS, this::sweep);
+  }
+
+  /** The process will end later, but must count against the versions that are running now. */
+  private void suspectTrials() {
+    models.values().forEach(ServedModel::holdActiveTrials);
+    report();
   }
 
   boolean isMember() {
@@ -253,7 +260,7 @@ final class RegistryReplica {
     return new RegistryReplicaState(
         environment.zone().orElse(""),
         environment.transport().advertised(),
-        isReady ? target : "",
+        isReady && !server.isDeviceBroken() ? target : "",
         files.held(),
         downloads.wants(),
         states);
@@ -285,9 +292,14 @@ final class RegistryReplica {
     return leave();
   }
 
-  /** Any thread: announces an orderly stop. The replica keeps serving, but gets no new callers. */
+  /**
+   * Any thread: announces an orderly stop. The replica keeps serving, but gets no new callers. A
+   * stop after a broken device counts as a crash, and so is not announced.
+   */
   CompletableFuture<?> leave() {
     context.scope().execute(() -> target = "");
-    return CompletableFuture.allOf(heartbeats.leave(), marks.close());
+    return server.isDeviceBroken()
+        ? CompletableFuture.allOf()
+        : CompletableFuture.allOf(heartbeats.leave(), marks.close());
   }
 }

@@ -6,10 +6,13 @@ import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.models.core.ModelEntry;
+import io.quorate.resilience.serving.ForwardingModel;
 import io.quorate.resilience.serving.Model;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,6 +40,20 @@ final class ReleaseGateRunner<I, O> {
     this.storage = context.environment().storage();
     this.local = local;
     this.loader = loader;
+  }
+
+  /** Checks each answer as a model server does, so that no invalid answer is scored. */
+  private static final class CheckedModel<I, O> extends ForwardingModel<I, O> {
+    CheckedModel(Model<I, O> model) {
+      super(model);
+    }
+
+    @Override
+    public List<O> predict(List<I> inputs, CompletionStage<Void> abandoned) {
+      List<O> answers = super.predict(inputs, abandoned);
+      answers.forEach(this::checkAnswer);
+      return answers;
+    }
   }
 
   /** One call of {@code release}. */
@@ -149,7 +166,7 @@ final class ReleaseGateRunner<I, O> {
     private double score(ModelFiles files) throws Exception {
       try (Model<I, O> model =
           Objects.requireNonNull(loader.load(files), "the loader returned null")) {
-        double score = gate.scorer().score(model);
+        double score = gate.scorer().score(new CheckedModel<>(model));
         log.info("gate scores name={} version={} score={}", files.name(), files.version(), score);
         return score;
       }

@@ -133,6 +133,15 @@ final class ServedModel {
     return new ReplicaTrial(name, id, options, activity, context.scope().nowNanos());
   }
 
+  /** Keeps the versions on trial that have just run marked as running, until the process ends. */
+  void holdActiveTrials() {
+    for (ReplicaTrial trial : trials.values()) {
+      if (trial.activity.isActive()) {
+        trial.activity.enter();
+      }
+    }
+  }
+
   private double percent() {
     return entry.release().map(VersionRollout::percent).orElse(0.0);
   }

@@ -1,11 +1,9 @@
 package io.quorate.models;
 
+import io.quorate.resilience.serving.ForwardingModel;
 import io.quorate.resilience.serving.Model;
-import io.quorate.resilience.serving.Signature;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
 
@@ -15,21 +13,15 @@ import java.util.function.LongSupplier;
  *
  * <p>The first five batches of a loaded copy are not compared.
  */
-final class TimedModel<I, O> implements Model<I, O> {
-  private final Model<I, O> model;
+final class TimedModel<I, O> extends ForwardingModel<I, O> {
   private final BatchTimeTracker times;
   private final LongSupplier clock;
 
   TimedModel(Model<I, O> model, BatchTimeTracker times, LongSupplier clock) {
-    this.model = model;
+    super(model);
     this.times = times;
     this.clock = clock;
     times.reset(model.concurrency(), clock.getAsLong());
-  }
-
-  @Override
-  public List<O> predict(List<I> inputs) {
-    return predict(inputs, new CompletableFuture<>());
   }
 
   @Override
@@ -62,50 +54,10 @@ final class TimedModel<I, O> implements Model<I, O> {
     long beganNanos = clock.getAsLong();
     times.begin(inputs.size(), beganNanos);
     try {
-      return model.predict(inputs, abandoned);
+      return super.predict(inputs, abandoned);
     } finally {
       long nowNanos = clock.getAsLong();
       times.end(inputs, nowNanos - beganNanos, nowNanos);
     }
-  }
-
-  @Override
-  public void check(I input) {
-    model.check(input);
-  }
-
-  @Override
-  public int rows(I input) {
-    return model.rows(input);
-  }
-
-  @Override
-  public int maxRows() {
-    return model.maxRows();
-  }
-
-  @Override
-  public int chooseBatchRows(int configured) {
-    return model.chooseBatchRows(configured);
-  }
-
-  @Override
-  public int concurrency() {
-    return model.concurrency();
-  }
-
-  @Override
-  public long bytes() {
-    return model.bytes();
-  }
-
-  @Override
-  public Optional<Signature> signature() {
-    return model.signature();
-  }
-
-  @Override
-  public void close() {
-    model.close();
   }
 }

@@ -22,7 +22,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,6 +31,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 import java.util.function.ObjIntConsumer;
 import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
@@ -63,6 +63,9 @@ final class Replicas implements AutoCloseable {
 
   Behaviour onCall = (node, word, input) -> {};
   Function<String, Optional<Signature>> signatures = word -> Optional.empty();
+
+  /** Selects the inputs whose answers each version rejects after its computation. */
+  IntPredicate isOutside = input -> false;
 
   /** Runs once for each batch, with the number of earlier batches of the loaded copy. */
   ObjIntConsumer<String> onBatch = (word, earlier) -> {};
@@ -224,6 +227,20 @@ final class Replicas implements AutoCloseable {
     sim.takeTime(Duration.ofSeconds(3));
   }
 
+  /** Closes a remote replica a second from now, without a drain. An autoscaler replaces it. */
+  void closeSoon(String name) {
+    if (dying.add(name)) {
+      crashes++;
+      sim.at(
+          Duration.ofSeconds(1),
+          () -> {
+            targets.remove(name);
+            node(name).stop();
+            join(1);
+          });
+    }
+  }
+
   /** Sends no further calls to the members, so that the remote replicas get the whole traffic. */
   Replicas withoutCallsToMembers() {
     targets.removeAll(MEMBERS);
@@ -272,6 +289,13 @@ final class Replicas implements AutoCloseable {
       }
 
       @Override
+      public void checkAnswer(String answer) {
+        if (answer.equals("outside")) {
+          throw new IllegalArgumentException("an index is outside its table");
+        }
+      }
+
+      @Override
       public Optional<Signature> signature() {
         return signatures.apply(word);
       }
@@ -294,7 +318,7 @@ final class Replicas implements AutoCloseable {
     } else if (word.equals("picky")) {
       throw new IllegalArgumentException("the input has another shape");
     }
-    return Collections.nCopies(inputs.size(), word);
+    return inputs.stream().map(input -> isOutside.test(input) ? "outside" : word).toList();
   }
 
   static Map<String, ShardSource> content(String word, int bytes) {

@@ -4,18 +4,16 @@ import io.quorate.grpc.GrpcServer;
 import io.quorate.inference.InferenceOptions;
 import io.quorate.inference.InferenceServer;
 import io.quorate.onnx.OnnxFolder;
+import io.quorate.resilience.serving.ForwardingModel;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.ServingOptions;
-import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -46,54 +44,18 @@ public final class MeteredServer {
     }
   }
 
-  private record Metered(Model<Tensors, Tensors> model) implements Model<Tensors, Tensors> {
-    @Override
-    public List<Tensors> predict(List<Tensors> inputs) {
-      return predict(inputs, new CompletableFuture<>());
+  private static final class Metered extends ForwardingModel<Tensors, Tensors> {
+    Metered(Model<Tensors, Tensors> model) {
+      super(model);
     }
 
     @Override
     public List<Tensors> predict(List<Tensors> inputs, CompletionStage<Void> abandoned) {
       long beganNanos = THREADS.getCurrentThreadCpuTime();
-      List<Tensors> answers = model.predict(inputs, abandoned);
+      List<Tensors> answers = super.predict(inputs, abandoned);
       CPU_NANOS.add(THREADS.getCurrentThreadCpuTime() - beganNanos);
       ROWS.add(inputs.stream().mapToInt(Tensors::rows).sum());
       return answers;
-    }
-
-    @Override
-    public void check(Tensors input) {
-      model.check(input);
-    }
-
-    @Override
-    public int rows(Tensors input) {
-      return model.rows(input);
-    }
-
-    @Override
-    public int maxRows() {
-      return model.maxRows();
-    }
-
-    @Override
-    public int chooseBatchRows(int configured) {
-      return model.chooseBatchRows(configured);
-    }
-
-    @Override
-    public int concurrency() {
-      return model.concurrency();
-    }
-
-    @Override
-    public Optional<Signature> signature() {
-      return model.signature();
-    }
-
-    @Override
-    public void close() {
-      model.close();
     }
   }
 }

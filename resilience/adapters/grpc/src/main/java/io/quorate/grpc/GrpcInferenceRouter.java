@@ -37,10 +37,9 @@ final class GrpcInferenceRouter {
   }
 
   ServerServiceDefinition definition() {
-    ServerLiveResponse live = ServerLiveResponse.newBuilder().setLive(true).build();
     ServerMetadataResponse server = GrpcMetadataBuilder.server();
     ServerServiceDefinition.Builder methods = ServerServiceDefinition.builder(SERVICE);
-    add(methods, "ServerLive", (call, bytes) -> CompletableFuture.completedFuture(live));
+    add(methods, "ServerLive", (call, bytes) -> CompletableFuture.completedFuture(serverLive()));
     add(methods, "ServerReady", (call, bytes) -> serverReady());
     add(methods, "ServerMetadata", (call, bytes) -> CompletableFuture.completedFuture(server));
     add(methods, "ModelReady", this::modelReady);
@@ -55,6 +54,10 @@ final class GrpcInferenceRouter {
     methods.addMethod(
         GrpcPayload.method(name),
         (stream, headers) -> new UnaryCall(service, stream, headers, handler).start());
+  }
+
+  private ServerLiveResponse serverLive() {
+    return ServerLiveResponse.newBuilder().setLive(service.isLive()).build();
   }
 
   private CompletableFuture<ServerReadyResponse> serverReady() {

@@ -58,7 +58,11 @@ class GrpcServerTest {
       ModelServer.open(this::load, ServingOptions.memory(1));
   private final InferenceServer http =
       InferenceServer.open(
-          models, InferenceOptions.port(0).withMaxRequestBytes(LIMIT).withMetrics(metrics));
+          models,
+          InferenceOptions.port(0)
+              .withMaxRequestBytes(LIMIT)
+              .withRequestMemoryBytes(1)
+              .withMetrics(metrics));
   private final GrpcServer server = GrpcServer.open(http.service(), 0);
   private final ManagedChannel channel =
       NettyChannelBuilder.forAddress(server.address()).usePlaintext().build();

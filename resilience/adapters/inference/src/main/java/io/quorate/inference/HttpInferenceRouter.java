@@ -106,10 +106,12 @@ final class HttpInferenceRouter {
               InferenceHttpResponse.of(
                   ready ? 200 : 503, json -> json.writeBooleanField("ready", ready)));
     }
+    boolean isLive = service.isLive();
     return CompletableFuture.completedFuture(
         path.isEmpty()
             ? JsonMetadataWriter.server(options.repository())
-            : InferenceHttpResponse.of(200, json -> json.writeBooleanField("live", true)));
+            : InferenceHttpResponse.of(
+                isLive ? 200 : 503, json -> json.writeBooleanField("live", isLive)));
   }
 
   private CompletableFuture<InferenceHttpResponse> ofModel(

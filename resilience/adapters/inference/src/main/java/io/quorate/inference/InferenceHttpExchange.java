@@ -2,6 +2,7 @@ package io.quorate.inference;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpUtil;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Optional;
@@ -26,7 +27,8 @@ final class InferenceHttpExchange {
     int more = content.readableBytes();
     requireSize((long) length + more);
     if (length + more > bytes.length) {
-      int capacity = (int) Math.min(maxBytes, Math.max(length + more, 2L * bytes.length));
+      long mostBytes = Math.min(maxBytes, HttpUtil.getContentLength(head, (long) maxBytes));
+      int capacity = (int) Math.max(length + more, Math.min(mostBytes, 2L * bytes.length));
       call.reserve(capacity - bytes.length);
       bytes = Arrays.copyOf(bytes, capacity);
     }

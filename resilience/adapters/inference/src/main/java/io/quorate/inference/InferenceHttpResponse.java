@@ -3,6 +3,7 @@ package io.quorate.inference;
 import io.quorate.core.RefusedException;
 import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.TimedOutException;
+import io.quorate.resilience.serving.BrokenDeviceException;
 import java.io.FileNotFoundException;
 import java.nio.file.NoSuchFileException;
 import java.util.Optional;
@@ -36,6 +37,8 @@ record InferenceHttpResponse(
     // The exceptions of loaders and models may name paths on the server.
     if (status == 404 && !(failure instanceof StatusException)) {
       message = "this server has no such model or version";
+    } else if (failure instanceof BrokenDeviceException) {
+      message = "the device of this server is broken; try another server";
     } else if (status == 500 && !(failure instanceof StatusException)) {
       message =
           "the model has failed or cannot be loaded ("
@@ -63,7 +66,9 @@ record InferenceHttpResponse(
     if (failure instanceof NoSuchFileException || failure instanceof FileNotFoundException) {
       return 404;
     }
-    if (failure instanceof RejectedException || failure instanceof RefusedException) {
+    if (failure instanceof RejectedException
+        || failure instanceof RefusedException
+        || failure instanceof BrokenDeviceException) {
       return 503;
     }
     return failure instanceof TimeoutException || failure instanceof TimedOutException ? 504 : 500;

@@ -18,7 +18,9 @@ import javax.net.ssl.SSLContext;
  * @param address the address to listen on; port 0 takes a free port
  * @param tls the server's key and certificate; empty for plain HTTP
  * @param maxRequestBytes the limit for a body, for the body after decompression, and for its
- *     tensors in memory; 1 KiB to 1 GiB. All requests together may hold four times as much
+ *     tensors in memory; 1 KiB to 1 GiB
+ * @param requestMemoryBytes the limit for the bodies and tensors of all requests together; at least
+ *     1. The server raises it to four times {@code maxRequestBytes}, so that it can decode those
  * @param timeout the deadline of a request that states none, and the longest that it may state
  * @param clientTimeout the time that a client has to send a request or to read a response; an idle
  *     connection is closed after it
@@ -30,6 +32,7 @@ public record InferenceOptions(
     InetSocketAddress address,
     Optional<SSLContext> tls,
     int maxRequestBytes,
+    long requestMemoryBytes,
     Duration timeout,
     Duration clientTimeout,
     boolean repository,
@@ -42,6 +45,10 @@ public record InferenceOptions(
       throw new IllegalArgumentException(
           "maxRequestBytes must be 1 KiB to 1 GiB, was " + maxRequestBytes);
     }
+    if (requestMemoryBytes < 1) {
+      throw new IllegalArgumentException(
+          "requestMemoryBytes must be at least 1, was " + requestMemoryBytes);
+    }
     check("timeout", timeout);
     check("clientTimeout", clientTimeout);
   }
@@ -53,17 +60,34 @@ public record InferenceOptions(
     }
   }
 
-  /** Plain HTTP on the loopback address, requests of up to 16 MiB, and time-outs of a minute. */
+  /**
+   * Plain HTTP on the loopback address, requests of up to 16 MiB, a quarter of the heap for all
+   * requests, and time-outs of a minute.
+   */
   public static InferenceOptions port(int port) {
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
     Duration minute = Duration.ofMinutes(1);
     return new InferenceOptions(
-        address, Optional.empty(), 16 << 20, minute, minute, false, Optional.empty());
+        address,
+        Optional.empty(),
+        16 << 20,
+        Runtime.getRuntime().maxMemory() / 4,
+        minute,
+        minute,
+        false,
+        Optional.empty());
   }
 
   public InferenceOptions withAddress(InetSocketAddress address) {
     return new InferenceOptions(
-        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
+        address,
+        tls,
+        maxRequestBytes,
+        requestMemoryBytes,
+        timeout,
+        clientTimeout,
+        repository,
+        metrics);
   }
 
   public InferenceOptions withTls(SSLContext context) {
@@ -71,6 +95,7 @@ public record InferenceOptions(
         address,
         Optional.of(context),
         maxRequestBytes,
+        requestMemoryBytes,
         timeout,
         clientTimeout,
         repository,
@@ -79,27 +104,79 @@ public record InferenceOptions(
 
   public InferenceOptions withMaxRequestBytes(int maxRequestBytes) {
     return new InferenceOptions(
-        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
+        address,
+        tls,
+        maxRequestBytes,
+        requestMemoryBytes,
+        timeout,
+        clientTimeout,
+        repository,
+        metrics);
+  }
+
+  /**
+   * The same options with another {@link #requestMemoryBytes}.
+   *
+   * @since 0.5.0
+   */
+  public InferenceOptions withRequestMemoryBytes(long requestMemoryBytes) {
+    return new InferenceOptions(
+        address,
+        tls,
+        maxRequestBytes,
+        requestMemoryBytes,
+        timeout,
+        clientTimeout,
+        repository,
+        metrics);
   }
 
   public InferenceOptions withTimeout(Duration timeout) {
     return new InferenceOptions(
-        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
+        address,
+        tls,
+        maxRequestBytes,
+        requestMemoryBytes,
+        timeout,
+        clientTimeout,
+        repository,
+        metrics);
   }
 
   public InferenceOptions withClientTimeout(Duration clientTimeout) {
     return new InferenceOptions(
-        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
+        address,
+        tls,
+        maxRequestBytes,
+        requestMemoryBytes,
+        timeout,
+        clientTimeout,
+        repository,
+        metrics);
   }
 
   public InferenceOptions withRepository(boolean repository) {
     return new InferenceOptions(
-        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
+        address,
+        tls,
+        maxRequestBytes,
+        requestMemoryBytes,
+        timeout,
+        clientTimeout,
+        repository,
+        metrics);
   }
 
   /** Shares the metrics of a node, so that the server's and the node's pages both show all. */
   public InferenceOptions withMetrics(MetricsRegistry registry) {
     return new InferenceOptions(
-        address, tls, maxRequestBytes, timeout, clientTimeout, repository, Optional.of(registry));
+        address,
+        tls,
+        maxRequestBytes,
+        requestMemoryBytes,
+        timeout,
+        clientTimeout,
+        repository,
+        Optional.of(registry));
   }
 }

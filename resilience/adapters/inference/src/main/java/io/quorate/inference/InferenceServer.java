@@ -61,8 +61,8 @@ public final class InferenceServer implements AutoCloseable {
     this.options = options;
     this.service = service;
     this.router = new HttpInferenceRouter(service);
-    // The other half of the processors is left to the models.
-    int threads = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
+    // In front of a GPU, the loops do most of the work. Otherwise they wait for the models.
+    int threads = Math.max(1, Runtime.getRuntime().availableProcessors() * 3 / 4);
     loops =
         new MultiThreadIoEventLoopGroup(
             threads, new DefaultThreadFactory("quorate-inference"), NioIoHandler.newFactory());

@@ -44,6 +44,13 @@ public sealed interface InferenceService permits ModelInferenceService {
   /** Begins a call for a user, who keeps their version during a release; empty if anonymous. */
   InferenceCall begin(String user);
 
+  /**
+   * Returns false once a device is broken, so that only a new process can serve.
+   *
+   * @since 0.5.0
+   */
+  boolean isLive();
+
   /** Tells whether a balancer should send requests to this server. */
   CompletableFuture<Boolean> isReady();
 

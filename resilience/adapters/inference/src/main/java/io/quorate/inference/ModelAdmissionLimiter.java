@@ -1,12 +1,13 @@
 package io.quorate.inference;
 
-import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 
 /**
  * Keeps one model's queue from using up the server's connections or its memory for requests.
- * Thread-safe.
+ * Thread-safe. A small request, which holds none of that memory, takes no lock.
  *
  * <p>There are no fixed shares. Once a resource runs short, only the models that hold much more of
  * it than is left are refused.
@@ -20,11 +21,14 @@ final class ModelAdmissionLimiter {
 
   /** The admitted requests of one model, in all its versions. */
   private static final class Usage {
-    int requests;
+    /** Negative once the entry is being removed. */
+    final AtomicInteger requests = new AtomicInteger();
+
+    /** Guarded by the limiter. */
     long bytes;
 
     /** True from a refusal for memory until a request of the model returns some. */
-    boolean isOutOfMemory;
+    volatile boolean isOutOfMemory;
   }
 
   private final long budgetBytes;
@@ -33,7 +37,7 @@ final class ModelAdmissionLimiter {
   private final Predicate<String> hasNeighbour;
 
   /** Has no entry for a model without requests. */
-  private final Map<String, Usage> byModel = new HashMap<>();
+  private final Map<String, Usage> byModel = new ConcurrentHashMap<>();
 
   private long admittedBytes;
 
@@ -55,33 +59,57 @@ final class ModelAdmissionLimiter {
       // Leaves room to decode a similar request for another model.
       spareBytes = Math.min(peakBytes, budgetBytes / 4);
     }
-    return take(model, bytes, spareBytes);
-  }
-
-  private synchronized Runnable take(String model, long bytes, long spareBytes) {
-    Usage usage = byModel.computeIfAbsent(model, first -> new Usage());
-    long leftBytes = budgetBytes - admittedBytes - bytes;
-    if (bytes > 0 && leftBytes < spareBytes && usage.bytes > Math.max(0, leftBytes)) {
-      usage.isOutOfMemory = true;
+    Usage usage = enter(model);
+    if (bytes == 0) {
+      return () -> leave(model, usage);
+    }
+    if (!take(usage, bytes, spareBytes)) {
+      leave(model, usage);
       throw refusal(model, "memory");
     }
-    usage.requests++;
-    usage.bytes += bytes;
-    admittedBytes += bytes;
-    return () -> release(model, usage, bytes);
+    return () -> {
+      release(usage, bytes);
+      leave(model, usage);
+    };
   }
 
-  private synchronized void release(String model, Usage usage, long bytes) {
+  private Usage enter(String model) {
+    while (true) {
+      Usage usage = byModel.get(model);
+      usage = usage != null ? usage : byModel.computeIfAbsent(model, _ -> new Usage());
+      if (usage.requests.getAndIncrement() >= 0) {
+        return usage;
+      }
+      byModel.remove(model, usage);
+    }
+  }
+
+  private void leave(String model, Usage usage) {
+    if (usage.requests.decrementAndGet() == 0
+        && usage.requests.compareAndSet(0, Integer.MIN_VALUE)) {
+      byModel.remove(model, usage);
+    }
+  }
+
+  private synchronized boolean take(Usage usage, long bytes, long spareBytes) {
+    long leftBytes = budgetBytes - admittedBytes - bytes;
+    if (leftBytes < spareBytes && usage.bytes > Math.max(0, leftBytes)) {
+      usage.isOutOfMemory = true;
+      return false;
+    }
+    usage.bytes += bytes;
+    admittedBytes += bytes;
+    return true;
+  }
+
+  private synchronized void release(Usage usage, long bytes) {
     admittedBytes -= bytes;
     usage.bytes -= bytes;
-    usage.isOutOfMemory &= bytes == 0;
-    if (--usage.requests == 0) {
-      byModel.remove(model);
-    }
+    usage.isOutOfMemory = false;
   }
 
   /** Refuses a large request before its upload, which would take the memory left for others. */
-  synchronized void requireMemory(String model) {
+  void requireMemory(String model) {
     Usage usage = byModel.get(model);
     if (usage != null && usage.isOutOfMemory) {
       throw refusal(model, "memory");
@@ -96,9 +124,9 @@ final class ModelAdmissionLimiter {
     }
   }
 
-  private synchronized int requests(String model) {
+  private int requests(String model) {
     Usage usage = byModel.get(model);
-    return usage == null ? 0 : usage.requests;
+    return usage == null ? 0 : usage.requests.get();
   }
 
   private static StatusException refusal(String model, String resource) {

@@ -55,7 +55,8 @@ final class ModelInferenceService<I, O> implements InferenceService {
     this.toInput = Objects.requireNonNull(toInput, "toInput");
     this.toOutputs = Objects.requireNonNull(toOutputs, "toOutputs");
     this.options = Objects.requireNonNull(options, "options");
-    this.budget = new AtomicLong(4L * options.maxRequestBytes());
+    this.budget =
+        new AtomicLong(Math.max(options.requestMemoryBytes(), 4L * options.maxRequestBytes()));
     this.admissions =
         new ModelAdmissionLimiter(
             budget.get(),
@@ -94,6 +95,11 @@ final class ModelInferenceService<I, O> implements InferenceService {
   }
 
   @Override
+  public boolean isLive() {
+    return !models.isDeviceBroken();
+  }
+
+  @Override
   public CompletableFuture<Boolean> isReady() {
     return promptly(() -> source.isReady().exceptionally(this::notReady));
   }
@@ -110,9 +116,9 @@ final class ModelInferenceService<I, O> implements InferenceService {
     return false;
   }
 
-  /** A question about readiness gets "no" while the server drains or the answer takes long. */
+  /** A question about readiness gets "no" if the server drains, is not live, or takes long. */
   private CompletableFuture<Boolean> promptly(Supplier<CompletableFuture<Boolean>> question) {
-    return !isDraining
+    return !isDraining && isLive()
         ? question.get().completeOnTimeout(false, READY_MILLIS, TimeUnit.MILLISECONDS)
         : CompletableFuture.completedFuture(false);
   }

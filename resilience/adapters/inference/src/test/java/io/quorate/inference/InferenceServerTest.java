@@ -56,7 +56,8 @@ class InferenceServerTest {
   private final ModelServer<Tensors, Tensors> models =
       ModelServer.open(this::load, ServingOptions.memory(1));
   private InferenceServer server =
-      InferenceServer.open(models, InferenceOptions.port(0).withMaxRequestBytes(1 << 20));
+      InferenceServer.open(
+          models, InferenceOptions.port(0).withMaxRequestBytes(1 << 20).withRequestMemoryBytes(1));
 
   private Model<Tensors, Tensors> load(String name, String version) throws IOException {
     asked.add(name);
@@ -362,7 +363,7 @@ class InferenceServerTest {
             models,
             noteArrival,
             outputs -> ROW,
-            InferenceOptions.port(0).withMaxRequestBytes(1 << 20));
+            InferenceOptions.port(0).withMaxRequestBytes(1 << 20).withRequestMemoryBytes(1));
     Tensors image = Tensors.of("x", Tensor.row(new float[25_000]));
     List<CompletableFuture<Tensors>> answers = new ArrayList<>();
 

@@ -35,18 +35,21 @@ class OverloadedModelTest {
                 return Collections.nCopies(inputs.size(), Tensors.of("y", Tensor.row(1)));
               },
           ServingOptions.memory(1));
-  private final InferenceServer server =
-      InferenceServer.open(
-          models,
-          inputs -> {
-            admitted.release();
-            return inputs;
-          },
-          outputs -> outputs,
-          InferenceOptions.port(0)
-              .withMaxRequestBytes(1 << 20)
-              .withTimeout(Duration.ofMinutes(10))
-              .withClientTimeout(Duration.ofMinutes(10)));
+  private InferenceServer server = open(InferenceOptions.port(0).withRequestMemoryBytes(1));
+
+  private InferenceServer open(InferenceOptions options) {
+    return InferenceServer.open(
+        models,
+        inputs -> {
+          admitted.release();
+          return inputs;
+        },
+        outputs -> outputs,
+        options
+            .withMaxRequestBytes(1 << 20)
+            .withTimeout(Duration.ofMinutes(10))
+            .withClientTimeout(Duration.ofMinutes(10)));
+  }
 
   @AfterEach
   void close() throws IOException {
@@ -117,6 +120,16 @@ class OverloadedModelTest {
   @Test
   void the_only_model_may_fill_the_memory_with_very_large_requests() throws Exception {
     assertThat(fill(100_000)).as("requests of 400 kB in 4 MiB").hasSize(9);
+  }
+
+  @Test
+  @Tag("slow")
+  void the_memory_for_requests_is_a_quarter_of_the_heap() throws Exception {
+    server.close();
+    server = open(InferenceOptions.port(0));
+    long quarterBytes = Runtime.getRuntime().maxMemory() / 4;
+
+    assertThat(400_000L * fill(100_000).size()).isBetween(quarterBytes * 8 / 10, quarterBytes);
   }
 
   @Test

@@ -5,6 +5,7 @@ import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.TensorInfo;
+import io.quorate.resilience.serving.ModelFolder;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -12,9 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -42,7 +41,7 @@ final class OnnxModelOpener {
     requireFile(path);
     try {
       for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        String graph = fingerprint(path);
+        String graph = ModelFolder.fingerprintOf(path);
         Set<String> weightFiles = ModelOutline.of(path).weightFiles();
         String weights = fingerprint(path, weightFiles);
         OnnxModel model = openPrivately(path, weightFiles, temporary);
@@ -50,7 +49,8 @@ final class OnnxModelOpener {
         try {
           afterLoad.run();
           isUnchanged =
-              graph.equals(fingerprint(path)) && weights.equals(fingerprint(path, weightFiles));
+              graph.equals(ModelFolder.fingerprintOf(path))
+                  && weights.equals(fingerprint(path, weightFiles));
         } finally {
           if (!isUnchanged) {
             model.close();
@@ -78,20 +78,10 @@ final class OnnxModelOpener {
     }
   }
 
-  /** The identity, size and time of a file; empty if there is none. */
-  static String fingerprint(Path file) throws IOException {
-    try {
-      BasicFileAttributes its = Files.readAttributes(file, BasicFileAttributes.class);
-      return its.fileKey() + " " + its.size() + " " + its.lastModifiedTime() + ";";
-    } catch (NoSuchFileException e) {
-      return "";
-    }
-  }
-
   private static String fingerprint(Path model, Set<String> weightFiles) throws IOException {
     StringBuilder all = new StringBuilder();
     for (String name : weightFiles) {
-      all.append(fingerprint(model.resolveSibling(name)));
+      all.append(ModelFolder.fingerprintOf(model.resolveSibling(name)));
     }
     return all.toString();
   }

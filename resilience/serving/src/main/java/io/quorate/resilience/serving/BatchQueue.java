@@ -1,17 +1,19 @@
 package io.quorate.resilience.serving;
 
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Queue;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * The waiting requests of a {@link Batcher}, and the order in which they are served. Thread-safe.
- * Operations on one request take O(log n).
+ * Operations on one request take O(log n). An arrival takes no lock while the queue has room.
  *
  * <p>The oldest request normally goes first. Under overload, its caller is about to leave, so the
  * newest goes first instead. A request that has outlasted the lost ones has a more patient caller,
@@ -21,16 +23,24 @@ import java.util.function.LongSupplier;
  * served only while no later request waits. Otherwise its losses would begin the next overload at
  * once.
  *
+ * <p>If no caller leaves, new requests may pass a {@linkplain QueueBacklogDetector lasting
+ * backlog}.
+ *
  * @param <R> the type of requests and barriers
  */
 final class BatchQueue<R extends BatchQueue.Item> {
   /** A request or a barrier. The queue sets and guards the fields that are not final. */
   static class Item {
     final int rows;
+
+    /** The time from the arrival to the deadline; {@code Long.MAX_VALUE} without one. */
+    final long timeoutNanos;
+
     long sequence;
     long arrivedNanos;
 
-    Item(int rows) {
+    Item(int rows, long timeoutNanos) {
+      this.timeoutNanos = timeoutNanos;
       this.rows = rows;
     }
   }
@@ -45,15 +55,20 @@ final class BatchQueue<R extends BatchQueue.Item> {
   private final LongSupplier clock;
   private final ReentrantLock lock = new ReentrantLock();
   private final QueueOverloadDetector overload;
+  private final QueueBacklogDetector backlog = new QueueBacklogDetector();
+
+  /** Requests that the next holder of the lock moves to {@link #requests}. */
+  private final Queue<R> arrivals = new ConcurrentLinkedQueue<>();
+
   private final NavigableMap<Long, R> requests = new TreeMap<>();
-  private final Deque<R> barriers = new ArrayDeque<>();
+  private final Queue<R> barriers = new ConcurrentLinkedQueue<>();
   private long nextSequence;
 
   /** Requests with a lower sequence number are deferred; 0 during an overload. */
   private long deferredBelow;
 
-  /** The size of {@link #requests}, for readers without the lock. */
-  private volatile int size;
+  /** The waiting requests, including arrivals; at most the capacity. */
+  private final AtomicInteger size = new AtomicInteger();
 
   /** The callers' timeout as of the last batch, if the queue was overloaded then; else 0. */
   private volatile long overloadTimeoutNanos;
@@ -66,7 +81,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
 
   /** The number of waiting requests, without barriers. */
   int size() {
-    return size;
+    return size.get();
   }
 
   /** The time after which callers leave, while the queue is overloaded; 0 at other times. */
@@ -75,16 +90,11 @@ final class BatchQueue<R extends BatchQueue.Item> {
   }
 
   boolean isEmpty() {
-    lock.lock();
-    try {
-      return requests.isEmpty() && barriers.isEmpty();
-    } finally {
-      lock.unlock();
-    }
+    return size.get() == 0 && barriers.isEmpty();
   }
 
   List<R> requests() {
-    lock.lock();
+    lockAndSort();
     try {
       return List.copyOf(requests.values());
     } finally {
@@ -94,17 +104,14 @@ final class BatchQueue<R extends BatchQueue.Item> {
 
   /** Adds a request; returns false if the queue is full. */
   boolean offer(R request) {
-    lock.lock();
+    request.arrivedNanos = clock.getAsLong();
+    if (size.getAndUpdate(now -> now < capacity ? now + 1 : now) < capacity) {
+      return arrivals.add(request);
+    }
+    lockAndSort();
     try {
-      request.arrivedNanos = clock.getAsLong();
-      overload.arrived(size, request.arrivedNanos);
-      if (size >= capacity) {
-        return false;
-      }
-      request.sequence = nextSequence++;
-      requests.put(request.sequence, request);
-      size = requests.size();
-      return true;
+      overload.arrived(capacity, request.arrivedNanos);
+      return false;
     } finally {
       lock.unlock();
     }
@@ -112,7 +119,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
 
   /** Adds a barrier, which follows all earlier requests and precedes all later ones. */
   void addBarrier(R barrier) {
-    lock.lock();
+    lockAndSort();
     try {
       barrier.sequence = nextSequence++;
       barriers.add(barrier);
@@ -123,7 +130,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
 
   /** Removes the first barrier; returns null if there is none, or a request precedes it. */
   R pollBarrier() {
-    lock.lock();
+    lockAndSort();
     try {
       return barriers.isEmpty() || requests.lowerKey(barriers.peek().sequence) != null
           ? null
@@ -135,7 +142,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
 
   /** Removes the oldest request or barrier; returns null if there is none. */
   R pollOldest() {
-    lock.lock();
+    lockAndSort();
     try {
       R oldest = pollBarrier();
       if (oldest == null && !requests.isEmpty()) {
@@ -148,14 +155,19 @@ final class BatchQueue<R extends BatchQueue.Item> {
     }
   }
 
-  /** Must precede the calls of {@link #poll} for each batch. */
-  void beginBatch() {
-    lock.lock();
+  /** Runs the calls of {@link #poll} for one batch, with one turn of the lock. */
+  <V> V takeBatch(Supplier<V> polls) {
+    lockAndSort();
     try {
-      if (overload.beginBatch(clock.getAsLong())) {
+      long nowNanos = clock.getAsLong();
+      if (overload.beginBatch(nowNanos)) {
         deferredBelow = nextSequence;
       }
+      Map.Entry<Long, R> oldest = requests.firstEntry();
+      long waitedNanos = oldest == null ? 0 : nowNanos - oldest.getValue().arrivedNanos;
+      backlog.beginBatch(requests.size(), waitedNanos, nowNanos);
       overloadTimeoutNanos = overload.isOverloaded() ? overload.timeoutNanos() : 0;
+      return polls.get();
     } finally {
       lock.unlock();
     }
@@ -163,7 +175,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
 
   /** Removes the next request before the first barrier; null if none, or if it has more rows. */
   R poll(int maxRows) {
-    lock.lock();
+    lockAndSort();
     try {
       NavigableMap<Long, R> eligible =
           barriers.isEmpty() ? requests : requests.headMap(barriers.peek().sequence, false);
@@ -180,7 +192,10 @@ final class BatchQueue<R extends BatchQueue.Item> {
   private R choose(NavigableMap<Long, R> eligible) {
     R oldest = eligible.firstEntry().getValue();
     if (!overload.isOverloaded() && oldest.sequence >= deferredBelow) {
-      return oldest;
+      R newest = backlog.isLasting() ? eligible.lastEntry().getValue() : oldest;
+      return newest != oldest && backlog.mayPass(newest, oldest, clock.getAsLong())
+          ? newest
+          : oldest;
     }
     long waitedNanos = clock.getAsLong() - oldest.arrivedNanos;
     if (waitedNanos <= SAFE_WAIT * overload.timeoutNanos()
@@ -198,7 +213,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
    * @return false if the request had already left the queue
    */
   boolean lose(R request) {
-    lock.lock();
+    lockAndSort();
     try {
       long nowNanos = clock.getAsLong();
       long waitedNanos = nowNanos - request.arrivedNanos;
@@ -210,6 +225,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
               : older == null && waitedNanos >= PATIENT_WAIT * overload.timeoutNanos();
       if (wasNext) {
         overload.lost(waitedNanos, nowNanos);
+        backlog.lost(waitedNanos);
         if (overload.isOverloaded()) {
           deferredBelow = 0;
         }
@@ -222,7 +238,18 @@ final class BatchQueue<R extends BatchQueue.Item> {
 
   private boolean remove(R request) {
     boolean isRemoved = requests.remove(request.sequence) != null;
-    size = requests.size();
+    if (isRemoved) {
+      size.decrementAndGet();
+    }
     return isRemoved;
+  }
+
+  private void lockAndSort() {
+    lock.lock();
+    for (R request = arrivals.poll(); request != null; request = arrivals.poll()) {
+      overload.arrived(requests.size(), request.arrivedNanos);
+      request.sequence = nextSequence++;
+      requests.put(request.sequence, request);
+    }
   }
 }

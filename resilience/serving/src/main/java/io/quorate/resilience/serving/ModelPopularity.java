@@ -1,5 +1,7 @@
 package io.quorate.resilience.serving;
 
+import java.util.concurrent.atomic.AtomicInteger;
+
 /** The frequency of the requests for one model, loaded or not. Not thread-safe. */
 final class ModelPopularity {
   private static final double MEMORY_NANOS = 60e9;
@@ -14,12 +16,20 @@ final class ModelPopularity {
   private long lastNanos;
   private int pauses = -1;
 
+  /** Requests that the next {@link #add} counts. */
+  private final AtomicInteger postponed = new AtomicInteger();
+
+  /** Counts a request without its time. Unlike the other methods, this is thread-safe. */
+  void addLater() {
+    postponed.incrementAndGet();
+  }
+
   void add(long nowNanos) {
     pauses = Math.min(pauses + 1, 16);
     if (pauses > 0) {
       pauseNanos += (Math.min(nowNanos - lastNanos, MEMORY_NANOS) - pauseNanos) / pauses;
     }
-    score = decayed(nowNanos) + 1;
+    score = decayed(nowNanos) + 1 + postponed.getAndSet(0);
     lastNanos = nowNanos;
   }
 

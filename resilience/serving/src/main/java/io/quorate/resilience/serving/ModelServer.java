@@ -71,6 +71,13 @@ public final class ModelServer<I, O> implements AutoCloseable {
    */
   public record Loaded(String name, String version, long bytes) {}
 
+  /**
+   * The first report of a broken device, with the version that was computing or being loaded.
+   *
+   * @since 0.5.0
+   */
+  public record DeviceFailure(String name, String version, BrokenDeviceException reason) {}
+
   private final Loader<I, O> loader;
   private final ServingOptions options;
   private final Timer timer;
@@ -115,7 +122,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
       return CompletableFuture.failedFuture(ModelTable.closedServer());
     }
     ModelSlot<I, O> slot = models.use(new Key(name, version), false);
-    if (!slot.ready.isDone() && slot.requests > options.batches().maxWaiting()) {
+    if (!slot.ready.isDone() && slot.requests.get() > options.batches().maxWaiting()) {
       models.release(slot);
       return CompletableFuture.failedFuture(
           RejectedException.limitExceeded(
@@ -265,9 +272,13 @@ public final class ModelServer<I, O> implements AutoCloseable {
    * Tells whether this server should get requests. Each model that was passed to {@link #load}
    * needs a loaded version. If no model is loaded, this call loads the loader's {@linkplain
    * Loader#names models} until one succeeds. Later loads do not withdraw a positive answer, since a
-   * new model would otherwise take all replicas out of service at once.
+   * new model would otherwise take all replicas out of service at once. A {@linkplain
+   * #deviceFailure broken device} does.
    */
   public CompletableFuture<Boolean> isServing() {
+    if (models.deviceFailure.isDone()) {
+      return CompletableFuture.completedFuture(false);
+    }
     if (models.isClosed() || hasServed) {
       return CompletableFuture.completedFuture(!models.isClosed());
     }
@@ -345,6 +356,26 @@ public final class ModelServer<I, O> implements AutoCloseable {
   /** Completes after {@link #close}, once all loads have ended and all models are closed. */
   public CompletableFuture<Void> ended() {
     return models.ended();
+  }
+
+  /**
+   * Completes when a model or its loader throws a {@link BrokenDeviceException}. The application
+   * should then end the process; this server never does. Each call returns a new future that stays
+   * in memory until then, so poll with {@link #isDeviceBroken}.
+   *
+   * @since 0.5.0
+   */
+  public CompletableFuture<DeviceFailure> deviceFailure() {
+    return models.deviceFailure.copy();
+  }
+
+  /**
+   * Returns whether {@link #deviceFailure} has completed.
+   *
+   * @since 0.5.0
+   */
+  public boolean isDeviceBroken() {
+    return models.deviceFailure.isDone();
   }
 
   /** Calls {@link #close}, and returns {@link #ended}. */

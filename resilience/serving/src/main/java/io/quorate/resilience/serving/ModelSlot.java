@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,7 +42,10 @@ final class ModelSlot<I, O> extends ModelMemoryAllocator.Share {
   final CompletableFuture<Batcher<I, O>> ready = new CompletableFuture<>();
   Model<I, O> model;
   Batcher<I, O> batcher;
-  volatile int requests;
+
+  /** Changes from or to 0 only under the lock, so that an idle model stays idle for its holder. */
+  final AtomicInteger requests = new AtomicInteger();
+
   long failedNanos;
 
   /** The time that the loader took. */
@@ -119,8 +123,18 @@ final class ModelSlot<I, O> extends ModelMemoryAllocator.Share {
     closed.run();
   }
 
+  /** Adds a request if the model has others; returns whether it did. Needs no lock. */
+  boolean joinRequests() {
+    return requests.getAndUpdate(now -> now > 0 ? now + 1 : now) > 0;
+  }
+
+  /** Removes a request unless it is the last one; returns whether it did. Needs no lock. */
+  boolean leaveRequests() {
+    return requests.getAndUpdate(now -> now > 1 ? now - 1 : now) > 1;
+  }
+
   boolean isIdle() {
-    return requests == 0 && model != null;
+    return requests.get() == 0 && model != null;
   }
 
   /**

@@ -16,6 +16,7 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -60,6 +61,9 @@ final class ModelTable<I, O> {
   /** The least recently used first. */
   private final Map<Key, ModelSlot<I, O>> slots = new LinkedHashMap<>(16, 0.75f, true);
 
+  /** The loaded models among {@link #slots}, for readers without the lock. */
+  private final Map<Key, ModelSlot<I, O>> installed = new ConcurrentHashMap<>();
+
   /** The least recently used first. Outlives evictions, so that a model can earn its place. */
   private final Map<Key, ModelPopularity> uses = new LinkedHashMap<>(16, 0.75f, true);
 
@@ -76,6 +80,9 @@ final class ModelTable<I, O> {
 
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final ModelMemoryAllocator<ModelSlot<I, O>> memory;
+
+  /** Completes when a model or a load first reports that its device is broken. */
+  final CompletableFuture<ModelServer.DeviceFailure> deviceFailure = new CompletableFuture<>();
 
   /** True if a warning has named a model of unknown size. */
   private final AtomicBoolean isSizeMissing = new AtomicBoolean();
@@ -198,6 +205,7 @@ final class ModelTable<I, O> {
 
   private void leave(ModelSlot<I, O> slot) {
     slots.remove(slot.key, slot);
+    installed.remove(slot.key, slot);
     leaving.add(slot);
     slot.ended.thenRun(() -> leaving.remove(slot));
   }
@@ -215,7 +223,15 @@ final class ModelTable<I, O> {
   ModelSlot<I, O> use(Key key, boolean isWanted) {
     ModelSlot<I, O> slot;
     boolean load = false;
-    lock.lock();
+    if (!lock.tryLock()) {
+      // A model that is in use cannot be closed, so a further request need not wait for the lock.
+      slot = isWanted ? null : installed.get(key);
+      if (slot != null && slot.joinRequests()) {
+        slot.popularity.addLater();
+        return slot;
+      }
+      lock.lock();
+    }
     try {
       slot = slots.get(key);
       uses.computeIfAbsent(key, any -> new ModelPopularity()).add(clock.getAsLong());
@@ -225,7 +241,7 @@ final class ModelTable<I, O> {
       if (slot == null) {
         ModelSlot<I, O> failed = failures.get(key);
         if (failed != null && !isOutdated(failed)) {
-          failed.requests++;
+          failed.requests.incrementAndGet();
           return failed;
         }
         slot = new ModelSlot<>(key, uses.get(key), slotCount++);
@@ -236,7 +252,7 @@ final class ModelTable<I, O> {
       uses.put(key, slot.popularity);
       slot.isWanted |= isWanted;
       slot.isRequired |= isWanted;
-      slot.requests++;
+      slot.requests.incrementAndGet();
     } finally {
       lock.unlock();
     }
@@ -254,7 +270,7 @@ final class ModelTable<I, O> {
       slot = new ModelSlot<>(former.key, former.popularity, slotCount++);
       slot.isWanted = true;
       slot.isRequired = former.isRequired;
-      slot.requests++;
+      slot.requests.incrementAndGet();
     } finally {
       lock.unlock();
     }
@@ -272,6 +288,7 @@ final class ModelTable<I, O> {
     }
     if (!slot.isUnloaded) {
       slots.put(slot.key, slot);
+      installed.put(slot.key, slot);
       failures.remove(slot.key);
     }
     return outdated;
@@ -283,11 +300,14 @@ final class ModelTable<I, O> {
 
   /** Ends a request that began with {@link #use}. */
   void release(ModelSlot<I, O> slot) {
+    if (slot.leaveRequests()) {
+      return;
+    }
     boolean makesRoom;
     boolean isOver;
     lock.lock();
     try {
-      slot.requests--;
+      slot.requests.decrementAndGet();
       slot.usedNanos = clock.getAsLong();
       isOver = isOver(slot);
       makesRoom = slot.isIdle() && memory.hasClaims();
@@ -353,6 +373,7 @@ final class ModelTable<I, O> {
                       options.batches(),
                       clock,
                       timer);
+              batcher.deviceFailure.thenAccept(reason -> reportBrokenDevice(slot, reason));
               boolean isOver;
               ModelSlot<I, O> outdated;
               lock.lock();
@@ -400,7 +421,20 @@ final class ModelTable<I, O> {
     return slot.bytes;
   }
 
+  private void reportBrokenDevice(ModelSlot<I, O> slot, BrokenDeviceException reason) {
+    Key key = slot.key;
+    log.error(
+        "device is broken, restart the process name={} version={}",
+        key.name(),
+        key.version(),
+        reason);
+    deviceFailure.complete(new ModelServer.DeviceFailure(key.name(), key.version(), reason));
+  }
+
   private void fail(ModelSlot<I, O> slot, Throwable reason) {
+    if (reason instanceof BrokenDeviceException broken) {
+      reportBrokenDevice(slot, broken);
+    }
     lock.lock();
     try {
       if (slot.model != null) {
