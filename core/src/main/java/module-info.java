@@ -115,6 +115,8 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.simulator,
       io.quorate.training;
+  exports io.quorate.core.transport.bulk to
+      io.quorate.training;
   exports io.quorate.core.transport.failure to
       io.quorate.cli,
       io.quorate.consensus,

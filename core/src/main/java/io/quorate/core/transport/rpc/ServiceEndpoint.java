@@ -6,6 +6,7 @@ import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -143,7 +144,7 @@ public final class ServiceEndpoint implements Endpoint {
   }
 
   /** Gives a request to the handler, unless its caller has given up already; on the loop. */
-  public void request(IncomingRequest request) {
+  public void request(Request request) {
     String refusal = closed ? "service " + service + " is closed" : refusal(request.from());
     if (!refusal.isEmpty()) {
       request.refuse(refusal);

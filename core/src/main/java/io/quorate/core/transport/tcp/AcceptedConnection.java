@@ -56,6 +56,9 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
 
     void ended(AcceptedConnection connection);
 
+    /** Takes over a bulk connection whose peer is proven, or closes it. */
+    void acceptBulk(AcceptedConnection connection, String service);
+
     /** The number of peers that may connect beyond the limit. */
     int reservedConnections();
   }
@@ -100,6 +103,12 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
       }
       establish();
       acceptor.established(this, hello.node());
+    } else if (kind == Frame.READY && introduced && hello.isBulk()) {
+      if (payload.length <= Long.BYTES || Frame.longAt(payload, 0) != nonce) {
+        throw new FrameException(CloseReason.MALFORMED_FRAME, "READY without nonce and service");
+      }
+      acceptor.acceptBulk(
+          this, DialedConnection.text(Arrays.copyOfRange(payload, Long.BYTES, payload.length)));
     } else {
       throw new FrameException(
           CloseReason.UNEXPECTED_FRAME, "frame of kind " + kind + " during the handshake");

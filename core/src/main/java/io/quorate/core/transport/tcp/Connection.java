@@ -1,6 +1,5 @@
 package io.quorate.core.transport.tcp;
 
-import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
@@ -10,7 +9,9 @@ import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.concurrent.ScheduledFuture;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.security.cert.CertificateExpiredException;
@@ -160,6 +161,14 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
     }
   }
 
+  /** Ends this handler's part after the handshake, and leaves the open channel to {@code next}. */
+  final void handOver(BulkConnection next) {
+    if (end(CloseReason.CLOSED_HERE)) {
+      writer.flush();
+      context.pipeline().replace(this, "bulk", next);
+    }
+  }
+
   /** Runs {@code task} when the channel is closed, or now if it has never been. */
   final void whenGone(Runnable task) {
     if (context == null) {
@@ -191,6 +200,15 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
     return problem.isEmpty()
         ? shared.gate().refusal(peer.node(), peer.credentials(), this instanceof AcceptedConnection)
         : problem;
+  }
+
+  /** The reason to reject {@code hello} as the answer of {@code peer}; empty if there is none. */
+  final String problemWithAnswer(HelloFrame hello, long nonce, NodeId peer) {
+    String problem = hello.problemAsAnswer(shared, nonce);
+    if (problem.isEmpty() && !hello.node().equals(peer)) {
+      return "peer is node " + hello.node();
+    }
+    return problem.isEmpty() ? identityProblem(hello) : problem;
   }
 
   @Override

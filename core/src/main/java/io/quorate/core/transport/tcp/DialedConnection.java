@@ -37,7 +37,7 @@ final class DialedConnection extends Connection {
       close(CloseReason.REFUSED_BY_PEER, HelloFrame.withUpgradeStep(text(payload)));
     } else if (kind == Frame.HELLO) {
       HelloFrame hello = HelloFrame.parse(payload);
-      String problem = problemWith(hello);
+      String problem = problemWithAnswer(hello, nonce, link.peer());
       if (!problem.isEmpty()) {
         close(CloseReason.HANDSHAKE_REFUSED, problem);
         return;
@@ -55,14 +55,6 @@ final class DialedConnection extends Connection {
       throw new FrameException(
           CloseReason.UNEXPECTED_FRAME, "frame of kind " + kind + " during the handshake");
     }
-  }
-
-  private String problemWith(HelloFrame hello) {
-    String problem = hello.problemAsAnswer(shared, nonce);
-    if (problem.isEmpty() && !hello.node().equals(link.peer())) {
-      return "peer is node " + hello.node();
-    }
-    return problem.isEmpty() ? identityProblem(hello) : problem;
   }
 
   @Override

@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  *     1  lowest protocol version spoken
  *     1  highest protocol version spoken
  *     8  feature bits; unknown ones are ignored. 1: the dialling side only asks who is there, and
- *        goes once it knows. 2: credentials follow
+ *        goes once it knows. 2: credentials follow. 4, beside 1: a bulk connection, see BulkFrame
  *   1+n  cluster: length as a varint, UTF-8
  *   1+n  node: length as a varint, UTF-8
  *     8  incarnation: grows when the node restarts
@@ -46,6 +46,10 @@ record HelloFrame(
   static final long VISIT = 1;
 
   static final long CREDENTIALS = 2;
+
+  /** The feature bit of a bulk connection. It comes with {@link #VISIT}, which 0.4.0 knows. */
+  static final long BULK = 4;
+
   private static final byte[] NONE = {};
 
   /** The maximum size of a frame of the handshake. */
@@ -129,6 +133,10 @@ record HelloFrame(
 
   boolean isVisit() {
     return (features & VISIT) != 0;
+  }
+
+  boolean isBulk() {
+    return isVisit() && (features & BULK) != 0;
   }
 
   static HelloFrame parse(byte[] payload) {

@@ -12,6 +12,7 @@ import io.quorate.core.transport.rpc.WriteBudget;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.ArrayDeque;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
@@ -141,6 +142,11 @@ final class Link {
   /** Returns whether there is a connection to {@code remote}, or one is being made; any thread. */
   boolean isAt(InetSocketAddress remote) {
     return remote.equals(connectedTo) || SocketAddressConverter.addressOf(remote).equals(dialled);
+  }
+
+  /** The address of the present connection. Any thread. */
+  Optional<InetSocketAddress> connectedTo() {
+    return connectedTo instanceof InetSocketAddress remote ? Optional.of(remote) : Optional.empty();
   }
 
   boolean isWritable() {

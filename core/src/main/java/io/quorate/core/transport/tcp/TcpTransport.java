@@ -3,6 +3,8 @@ package io.quorate.core.transport.tcp;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.future.UninterruptibleWait;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.transport.Address;
@@ -12,14 +14,17 @@ import io.quorate.core.transport.Security;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.Wire;
+import io.quorate.core.transport.bulk.BulkTransport;
 import io.quorate.core.transport.rpc.EndpointCarrier;
 import io.quorate.core.transport.rpc.ListeningStatusSource;
 import io.quorate.core.transport.rpc.NetworkNode;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
+import java.lang.foreign.MemorySegment;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -40,7 +45,11 @@ import java.util.function.Consumer;
  * messages on a connection that it makes. Thread-safe.
  */
 public final class TcpTransport
-    implements Transport, EndpointCarrier, ListeningStatusSource, AcceptedConnection.Acceptor {
+    implements Transport,
+        BulkTransport,
+        EndpointCarrier,
+        ListeningStatusSource,
+        AcceptedConnection.Acceptor {
   private static final long CLOSE_SECONDS = 1;
 
   /** Limit for undiscovered peers with waiting requests. Requests to further peers are refused. */
@@ -67,6 +76,7 @@ public final class TcpTransport
   private final Set<NodeId> reserved = ConcurrentHashMap.newKeySet();
 
   private final ChannelConnector connector;
+  private final BulkConnections bulk;
 
   private boolean closed;
 
@@ -104,6 +114,7 @@ public final class TcpTransport
             new SparePayloads(),
             new FailedVisits(),
             node.gate());
+    this.bulk = new BulkConnections(shared);
     this.connector =
         local == null
             ? new WireConnector(shared, loops, tls, this)
@@ -405,6 +416,7 @@ public final class TcpTransport
     if (loops.all().stream().noneMatch(NettyLoop::inLoop)) {
       awaitGoodbyes(open);
     }
+    bulk.close();
     connector.close();
     tls.close();
   }
@@ -447,6 +459,41 @@ public final class TcpTransport
       former.replaceBy(connection, proceed);
     }
     return "";
+  }
+
+  @Override
+  public boolean reaches(NodeId peer) {
+    return socketOf(peer).isPresent();
+  }
+
+  private Optional<InetSocketAddress> socketOf(NodeId peer) {
+    return Optional.ofNullable(links.get(peer))
+        .filter(link -> connector instanceof SocketConnector)
+        .flatMap(Link::connectedTo);
+  }
+
+  @Override
+  public CompletableFuture<Integer> fetch(
+      NodeId peer, String service, byte[] request, MemorySegment into, Duration timeout) {
+    ArgumentBounds.requireRange("request.length", request.length, 0, MAX_REQUEST_BYTES);
+    BulkClient.Fetch fetch =
+        new BulkClient.Fetch(request, into, timeout, new CompletableFuture<>());
+    socketOf(peer)
+        .ifPresentOrElse(
+            address ->
+                bulk.fetch(connector, new BulkConnections.Route(peer, address, service), fetch),
+            () ->
+                fetch.answer().completeExceptionally(new RefusedException("cannot reach " + peer)));
+    return fetch.answer();
+  }
+
+  @Override
+  public void acceptBulk(AcceptedConnection connection, String service) {
+    if (connector instanceof SocketConnector) {
+      bulk.accept(connection, service);
+    } else {
+      connection.close(CloseReason.HANDSHAKE_REFUSED, "bulk connections need TCP");
+    }
   }
 
   @Override
