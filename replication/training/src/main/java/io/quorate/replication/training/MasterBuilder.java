@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.training.core.CheckpointSchedule;
 import io.quorate.replication.training.core.JobDescription;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.node.JobFactory;
@@ -11,8 +12,10 @@ import io.quorate.replication.training.node.JobJournal;
 import io.quorate.replication.training.node.JobRun;
 import io.quorate.replication.training.node.MasterDriver;
 import io.quorate.replication.training.node.MasterPlan;
+import io.quorate.replication.training.node.ReplicaSession;
 import io.quorate.replication.training.node.RunArguments;
 import io.quorate.replication.training.node.RunData;
+import io.quorate.replication.training.optimizer.OptimizerCodec;
 import java.time.Duration;
 import java.time.LocalDate;
 import java.util.Objects;
@@ -21,8 +24,8 @@ import java.util.function.LongFunction;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The configuration of a {@link TrainingMaster}. Only {@link #initial} is required. For use by one
- * thread.
+ * The configuration of a {@link TrainingMaster}. Only {@link #initial} is required, except in a job
+ * of {@linkplain Replica replicas}. For use by one thread.
  *
  * <pre>{@code
  * TrainingMaster master =
@@ -51,7 +54,10 @@ public final class MasterBuilder {
   private int epochs;
   private Optional<Duration> lease = Optional.empty();
   private long steps = Long.MAX_VALUE;
+
+  /** 0 for a model with each checkpoint. */
   private int modelEvery;
+
   private boolean acceptsOtherSettings;
   private long bufferBytes = Runtime.getRuntime().maxMemory() / 8;
   private boolean amongWorkers = true;
@@ -61,7 +67,6 @@ public final class MasterBuilder {
     this.environment = Objects.requireNonNull(environment, "environment");
     this.options = Objects.requireNonNull(options, "options");
     this.optimizer = Objects.requireNonNull(optimizer, "optimizer");
-    this.modelEvery = options.limits().checkpointEvery();
   }
 
   /**
@@ -261,16 +266,17 @@ public final class MasterBuilder {
       throw new IllegalStateException(
           "epochs needs a TrainingJob, which knows the data: call steps(...)");
     }
-    return open(JobJournal.NONE);
+    return open(JobJournal.NONE, Optional.empty());
   }
 
-  private JobState.Plan plan() {
+  private JobState.Plan plan(Optional<Replica<?>> replica) {
     return new JobState.Plan(
         run,
         steps,
         JobDescription.of(options)
-            + " parameters="
-            + initial.length
+            + replica
+                .map(own -> " replicas parameters=" + own.layout().size())
+                .orElse(" parameters=" + initial.length)
             + " optimizer="
             + optimizer.description());
   }
@@ -285,7 +291,9 @@ public final class MasterBuilder {
               + " run(day, 0), and raise it for each training on new data. run(0) continues a run"
               + " that was stored without a number");
     }
-    RunArguments arguments = new RunArguments(options, plan(), lastRun, epochs);
+    Optional<Replica<?>> replica = workers.replica();
+    replica.ifPresent(this::check);
+    RunArguments arguments = new RunArguments(options, plan(replica), lastRun, epochs);
     return new JobFactory() {
       @Override
       public ClusterNode.Election election(ClusterNode cluster, String name) {
@@ -299,9 +307,20 @@ public final class MasterBuilder {
 
       @Override
       public MasterDriver master(
-          long token, JobState.Plan recorded, CheckpointStore store, JobJournal journal) {
+          long token,
+          JobState.Plan recorded,
+          CheckpointStore store,
+          JobJournal journal,
+          Optional<ReplicaSession> session) {
         run = recorded.run();
-        return term(token).steps(recorded.steps()).checkpoints(store).open(journal).driver();
+        term(token).steps(recorded.steps()).checkpoints(store);
+        return open(journal, session).driver();
+      }
+
+      @Override
+      public Optional<ReplicaSession> session(long attempt) {
+        return replica.map(
+            own -> new ReplicaSession(environment, options, own, optimizer.slots(), attempt));
       }
 
       @Override
@@ -321,13 +340,43 @@ public final class MasterBuilder {
     };
   }
 
-  private TrainingMaster open(JobJournal journal) {
-    if (initial.length == 0) {
+  /** Refuses the settings that need the vectors on the master. */
+  private void check(Replica<?> replica) {
+    String job = "job " + options.job() + " has a Replica, so ";
+    if (initial.length > 0) {
+      throw new IllegalArgumentException(
+          job + "the replica has its initial parameters: remove the call of initial(...)");
+    }
+    if (!amongWorkers) {
+      throw new IllegalArgumentException(
+          job + "its master has no vectors: remove the call of reduceOnMaster()");
+    }
+    if (!(options.sync() instanceof SyncPolicy.FullSync)) {
+      throw new IllegalArgumentException(job + "sync must be FullSync, was " + options.sync());
+    }
+    GradientCodec codec = options.codec();
+    if (!codec.equals(GradientCodec.dense()) && !codec.equals(GradientCodec.bf16())) {
+      throw new IllegalArgumentException(
+          job + "codec must be dense or bf16, was " + codec.description());
+    }
+    if (OptimizerCodec.encode(optimizer, 0).length == 0) {
+      throw new IllegalArgumentException(
+          job + "optimizer must be built in, was " + optimizer.description());
+    }
+    replica.check(optimizer);
+  }
+
+  private TrainingMaster open(JobJournal journal, Optional<ReplicaSession> session) {
+    if (initial.length == 0 && session.isEmpty()) {
       throw new IllegalStateException("the parameters at step 0 are missing: call initial(...)");
     }
     if (validation.isPresent() && checkpoints.isEmpty()) {
       throw new IllegalStateException("keepBest needs a store: call checkpoints(...)");
     }
+    int defaultModelEvery =
+        session.isPresent()
+            ? options.limits().checkpointEvery()
+            : CheckpointSchedule.steps(options);
     MasterPlan plan =
         new MasterPlan(
             options,
@@ -336,12 +385,13 @@ public final class MasterBuilder {
             acceptsOtherSettings,
             initial,
             term,
-            modelEvery,
+            modelEvery > 0 ? modelEvery : defaultModelEvery,
             bufferBytes,
             amongWorkers,
             validation,
             new JobRun(options.job(), run, steps),
-            journal);
+            journal,
+            session);
     return TrainingMaster.start(environment, plan, listener);
   }
 }

@@ -29,6 +29,17 @@ public interface Replica<B> extends AutoCloseable {
    */
   record Gradient(Loss loss, ReplicaVector sum) {}
 
+  /**
+   * A replica on Java arrays.
+   *
+   * @param initial the parameters at step 0, which are copied
+   * @throws IllegalArgumentException if {@code initial} has another size than {@code layout}
+   */
+  static <B> Replica<B> onArrays(
+      ParameterLayout layout, float[] initial, GradientFunction<B> function) {
+    return new ArrayReplica<>(layout, initial, function);
+  }
+
   /** The names and shapes of the tensors that training changes. */
   ParameterLayout layout();
 

@@ -88,7 +88,9 @@ public record TrainingOptions(
    *     more than 0
    * @param workerTimeout a worker that is silent for longer is gone; its work goes to others; at
    *     least 10 ms
-   * @param checkpointEvery steps between two checkpoints; at least 1
+   * @param checkpointEvery steps between two checkpoints, or 0 for the default: 100 steps in a job
+   *     on arrays. A job of {@linkplain Replica replicas} then saves every 30 seconds, or so rarely
+   *     that saves run for at most 3 % of the time
    * @param maxFailures with so many failures of one shard's work in one step the job fails; at
    *     least 1. The third attempt waits for 1 s, and each further one twice as long, so 8 attempts
    *     outlast an outage of a minute
@@ -103,13 +105,13 @@ public record TrainingOptions(
         throw new IllegalArgumentException(
             "workerTimeout must be at least 10 ms, was " + workerTimeout);
       }
-      ArgumentBounds.requireAtLeast("checkpointEvery", checkpointEvery, 1);
+      ArgumentBounds.requireAtLeast("checkpointEvery", checkpointEvery, 0);
       ArgumentBounds.requireAtLeast("maxFailures", maxFailures, 1);
     }
 
-    /** 10 min for a step, 2 s for a worker, a checkpoint each 100 steps, 3 failures. */
+    /** 10 min for a step, 2 s for a worker, the default checkpoints, 3 failures. */
     public static Limits defaults() {
-      return new Limits(Duration.ofMinutes(10), Duration.ofSeconds(2), 100, 3);
+      return new Limits(Duration.ofMinutes(10), Duration.ofSeconds(2), 0, 3);
     }
   }
 }

@@ -38,6 +38,21 @@ public final class TrainingWorker implements Lifecycle {
   }
 
   /**
+   * Returns a builder for a worker that keeps the model's state in {@code replica}. Pass it to
+   * {@link TrainingJob#open}, with a master that has no {@linkplain MasterBuilder#initial initial
+   * parameters}. Close the replica after the job has {@linkplain TrainingJob#ended ended}.
+   *
+   * @since 0.5.0
+   */
+  public static <B> WorkerBuilder<B> builder(
+      Environment environment,
+      TrainingOptions options,
+      Replica<B> replica,
+      BatchSource<B> batches) {
+    return new WorkerBuilder<>(environment, options, replica, batches);
+  }
+
+  /**
    * Makes a worker whose gradients need more than the parameters.
    *
    * @param environment of this node; on one node there is one master or worker of a job

@@ -2,6 +2,7 @@ package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.node.RunData;
 import io.quorate.replication.training.node.WorkerDriver;
@@ -39,7 +40,8 @@ public final class WorkerBuilder<B> {
   private final Environment environment;
   private final TrainingOptions options;
   private final BatchSource<B> given;
-  private final Function<BatchSource<B>, WorkerDriver.Lane<?>> lanes;
+  private final Function<BatchSource<B>, WorkerDriver.Model> lanes;
+  private Optional<Replica<?>> replica = Optional.empty();
   private final Supplier<ModelTraits> traits;
   private Optional<Supplier<Optional<NodeId>>> master = Optional.empty();
   private int parameters;
@@ -75,7 +77,22 @@ public final class WorkerBuilder<B> {
     this.traits = () -> ModelTraits.NONE;
   }
 
-  /** The number of parameters; the same as for the master. */
+  WorkerBuilder(
+      Environment environment,
+      TrainingOptions options,
+      Replica<B> replica,
+      BatchSource<B> batches) {
+    this.environment = Objects.requireNonNull(environment, "environment");
+    this.options = Objects.requireNonNull(options, "options");
+    this.replica = Optional.of(Objects.requireNonNull(replica, "replica"));
+    this.given = Objects.requireNonNull(batches, "batches");
+    this.lanes = data -> new WorkerDriver.OnReplica<>(replica, data);
+    ModelTraits own = new ModelTraits(replica.frozenDigest(), false);
+    this.traits = () -> own;
+    this.parameters = replica.layout().size();
+  }
+
+  /** The number of parameters; the same as for the master. A {@link Replica} knows it. */
   public WorkerBuilder<B> parameters(int parameters) {
     this.parameters = parameters;
     return this;
@@ -110,11 +127,32 @@ public final class WorkerBuilder<B> {
    * @throws IllegalArgumentException if parameters or parallelism are out of their range
    */
   public TrainingWorker open() {
+    if (replica.isPresent()) {
+      throw new IllegalStateException(
+          "a Replica trains only in a TrainingJob: pass this builder to TrainingJob.open");
+    }
     Supplier<Optional<NodeId>> lookup =
         master.orElseThrow(() ->
             new IllegalStateException(
                 "the lookup of the job's leader is missing: call master(...)"));
-    return open(given, 0, new WorkerDriver.Leader(lookup, Optional.empty()));
+    return open(given, 0, new WorkerDriver.Leader(lookup, Optional.empty(), Optional.empty()));
+  }
+
+  /** The worker's replica, if it has one that fits the other settings. */
+  Optional<Replica<?>> replica() {
+    if (replica.isPresent()) {
+      int size = replica.get().layout().size();
+      ArgumentBounds.requireAtLeast("the size of the replica's layout", size, 1);
+      if (parameters != size) {
+        throw new IllegalArgumentException(
+            "parameters must be the replica's " + size + ", was " + parameters);
+      }
+      if (parallelism != 1) {
+        throw new IllegalArgumentException(
+            "parallelism must be 1 with a Replica, was " + parallelism);
+      }
+    }
+    return replica;
   }
 
   RunData<B> data() {

@@ -37,6 +37,7 @@ import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.CheckpointSchedule;
 import io.quorate.replication.training.core.JobState;
 import io.quorate.replication.training.node.JobTableRegistry;
 import io.quorate.replication.training.node.LeaderLookup;
@@ -270,7 +271,7 @@ public final class ParameterNode {
             job,
             options.copies(),
             servers,
-            training.limits().checkpointEvery(),
+            CheckpointSchedule.steps(training),
             options.silence().toNanos());
     return new SlotLeaderDriver(
         environment,

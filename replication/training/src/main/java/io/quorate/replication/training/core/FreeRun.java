@@ -235,7 +235,7 @@ final class FreeRun extends TrainingStepScheduler {
       stepped(tally.stats(stepsDone() - 1, 0, spread, workers, reduced.nowNanos()));
       tally = new StepTally(reduced.nowNanos());
       show(stepsDone());
-      if (stepsDone() % options.limits().checkpointEvery() == 0 || stepsDone() == lastStep) {
+      if (stepsDone() % CheckpointSchedule.steps(options) == 0 || stepsDone() == lastStep) {
         save();
       }
     }

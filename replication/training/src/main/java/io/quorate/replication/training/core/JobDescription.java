@@ -43,7 +43,7 @@ public final class JobDescription {
         + options.sync()
         + " codec="
         + codec.description()
-        + (rounded ? " checkpointEvery=" + options.limits().checkpointEvery() : "");
+        + (rounded ? " checkpointEvery=" + CheckpointSchedule.steps(options) : "");
   }
 
   /** The settings in {@code text}; empty if it has another form, as from another release. */

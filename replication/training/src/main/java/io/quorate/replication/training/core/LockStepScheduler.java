@@ -257,7 +257,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
     }
   }
 
-  /** Records a result that stays at {@code worker}; returns whether it counts. */
+  @Override
   boolean hold(NodeId worker, PeerMessage.Ready ready, long nowNanos) {
     Work work = ready.work();
     Loss loss = new Loss(ready.lossSum(), ready.weight());
@@ -316,16 +316,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
   }
 
   private boolean counts(Work work, ShardResult result, long nowNanos) {
-    ShardAssignmentTable.Verdict verdict = assignments.deliver(work, result, nowNanos);
-    if (verdict == ShardAssignmentTable.Verdict.COUNTS) {
-      tally.arrived(result);
-      return true;
-    }
-    tally.copyWasted();
-    if (verdict == ShardAssignmentTable.Verdict.DISAGREES) {
-      effects.add(new MasterCore.Disagreement(result.worker(), work.step(), work.shard()));
-    }
-    return false;
+    return count(assignments.deliver(work, result, nowNanos), work, result);
   }
 
   void gathered(MasterCore.Gathered sum) {
@@ -374,7 +365,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
     if (anchor) {
       // The master has all residuals now, so shards may move, even to workers that joined later.
       assignments.disown();
-      int every = options.limits().checkpointEvery();
+      int every = CheckpointSchedule.steps(options);
       anchors.ifPresent(known -> known.reach(state, allowsExtraAnchors(), every));
     }
     if (isScheduled(state.step())) {
@@ -436,7 +427,7 @@ final class LockStepScheduler extends TrainingStepScheduler {
   }
 
   private boolean isScheduled(long step) {
-    return step % options.limits().checkpointEvery() == 0 || step >= lastStep;
+    return step % CheckpointSchedule.steps(options) == 0 || step >= lastStep;
   }
 
   private boolean isAnchor(long step) {

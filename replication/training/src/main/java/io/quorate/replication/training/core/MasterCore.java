@@ -101,10 +101,13 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     this.failureDetector = new WorkerFailureDetector(options.limits().workerTimeout(), nowNanos);
     this.aloneNanos = nowNanos;
     this.saidAloneNanos = nowNanos;
-    this.scheduler =
-        options.sync().isLockStep()
-            ? new LockStepScheduler(settings, state, effects, nowNanos)
-            : new FreeRun(settings, state, effects, nowNanos);
+    if (settings.replicas().isPresent()) {
+      this.scheduler = new ReplicaScheduler(settings, state, effects, nowNanos);
+    } else if (options.sync().isLockStep()) {
+      this.scheduler = new LockStepScheduler(settings, state, effects, nowNanos);
+    } else {
+      this.scheduler = new FreeRun(settings, state, effects, nowNanos);
+    }
     this.admission = new WorkerAdmissionCheck(options, scheduler.parameters());
     this.buffers = new ResultBuffers(9L * scheduler.parameters() + 1_024);
   }
@@ -140,6 +143,16 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         && scheduler instanceof LockStepScheduler steps) {
       steps.gatherFailed(failed);
       handOut(failed.nowNanos());
+    } else if (input instanceof RosterAnswered answer
+        && scheduler instanceof ReplicaScheduler steps) {
+      steps.answered(answer);
+      handOut(answer.nowNanos());
+    } else if (input instanceof StateCopied copied && scheduler instanceof ReplicaScheduler steps) {
+      steps.copied(copied);
+      handOut(copied.nowNanos());
+    } else if (input instanceof Outdated outdated && scheduler instanceof ReplicaScheduler steps) {
+      steps.outdated(outdated.worker(), outdated.nowNanos());
+      handOut(outdated.nowNanos());
     } else if (input instanceof Reduced reduced) {
       scheduler.reduced(reduced, heardNanos.size());
       scheduler.suspensions.reduced();
@@ -232,7 +245,17 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   private TrainingMessage peerRequest(Asked asked, PeerMessage message) {
     NodeId worker = asked.from();
-    if (message instanceof PeerMessage.Offer offer) {
+    if (message instanceof ReplicaMessage.StateOffer offer
+        && scheduler instanceof ReplicaScheduler steps) {
+      steps.offer(worker, offer, asked.nowNanos());
+      return new TrainingMessage.Taken();
+    } else if (message instanceof ReplicaMessage.StateOffer) {
+      return new TrainingMessage.Rejected(
+          "worker " + worker + " has a Replica, but the job's master trains on arrays");
+    } else if (message instanceof PeerMessage.Offer && scheduler instanceof ReplicaScheduler) {
+      return new TrainingMessage.Rejected(
+          "worker " + worker + " trains on arrays, but the job's master has a Replica");
+    } else if (message instanceof PeerMessage.Offer offer) {
       scheduler.peers.offer(worker, offer);
       return new TrainingMessage.Taken();
     } else if (message instanceof PeerMessage.Leaving
@@ -240,9 +263,8 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       leaving.add(worker);
       return new PeerMessage.Handover(term, steps.leave(worker));
     } else if (message instanceof PeerMessage.Ready ready
-        && scheduler instanceof LockStepScheduler steps
         && PartBuffer.isLoss(ready.lossSum(), ready.weight())) {
-      if (steps.hold(worker, ready, asked.nowNanos())) {
+      if (scheduler.hold(worker, ready, asked.nowNanos())) {
         scheduler.suspensions.delivered(worker);
         buffers.release();
         return new TrainingMessage.Taken();

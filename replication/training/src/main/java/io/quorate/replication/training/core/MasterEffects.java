@@ -97,4 +97,22 @@ public sealed interface MasterEffects permits MasterCore {
 
   /** No step has ended for {@code duration}. */
   record Stalled(Duration duration, String reason) implements Effect {}
+
+  /** Send the roster to its members, and report each {@link MasterInputs.RosterAnswered}. */
+  record GatherReplicas(ReplicaMessage.HolderRoster roster) implements Effect {}
+
+  /** Let the members apply the total. Later effects refer to the state after that. */
+  record CommitRound(PeerMessage.Round round, List<NodeId> members, double weight)
+      implements Effect {}
+
+  /** Send {@code order}, then report {@link MasterInputs.StateCopied}. */
+  record CopyState(long number, PeerMessage.Member receiver, ReplicaMessage.Restore order)
+      implements Effect {
+    NodeId worker() {
+      return receiver.id();
+    }
+  }
+
+  /** The steps continue without a worker for {@code pause}. */
+  record Excluded(NodeId worker, Duration pause, String reason) implements Effect {}
 }

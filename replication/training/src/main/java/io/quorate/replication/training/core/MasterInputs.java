@@ -2,6 +2,7 @@ package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
 import java.util.List;
+import java.util.Optional;
 
 /** The events that {@link MasterCore} handles. */
 public sealed interface MasterInputs permits MasterCore {
@@ -50,4 +51,16 @@ public sealed interface MasterInputs permits MasterCore {
 
   /** The workers cannot add their gradients. */
   record GatherFailed(long number, String reason, long nowNanos) implements Input {}
+
+  /** A member has the total of the round called {@code number}, unless it blames a node. */
+  record RosterAnswered(
+      long number, NodeId member, Optional<ReplicaMessage.Blame> blame, long nowNanos)
+      implements Input {}
+
+  /** A copy of the state has ended. */
+  record StateCopied(MasterEffects.CopyState copy, Optional<String> failure, long nowNanos)
+      implements Input {}
+
+  /** The replica of a worker has missed a commit, or differs from the master's. */
+  record Outdated(NodeId worker, long nowNanos) implements Input {}
 }

@@ -20,7 +20,7 @@ public record OptimizerTuning(double rateFactor, long optimizerStart) {
   public static final OptimizerTuning NONE = new OptimizerTuning(1, 0);
   private static final int VERSION = 1;
 
-  Optimizer applyTo(Optimizer optimizer) {
+  public Optimizer applyTo(Optimizer optimizer) {
     Optimizer scaled = rateFactor == 1 ? optimizer : optimizer.withRateFactor(rateFactor);
     return optimizerStart == 0 ? scaled : scaled.startingAt(optimizerStart);
   }

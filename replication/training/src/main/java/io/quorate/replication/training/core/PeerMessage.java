@@ -17,7 +17,16 @@ import java.util.function.Supplier;
  * {@link TrainingMessage}. A worker sends {@link Offer} after it has joined. If the master refuses
  * that request, neither side uses these messages. Only 0.3.0 uses the kinds 19 to 24.
  */
-public sealed interface PeerMessage extends TrainingMessage {
+public sealed interface PeerMessage extends TrainingMessage
+    permits ReplicaMessage,
+        PeerMessage.Offer,
+        PeerMessage.Ready,
+        PeerMessage.OfRound,
+        PeerMessage.Leaving,
+        PeerMessage.Handover,
+        PeerMessage.Next,
+        PeerMessage.Supplied,
+        PeerMessage.Data {
   long term();
 
   /** Writes the kind and the fields. */
@@ -53,11 +62,11 @@ public sealed interface PeerMessage extends TrainingMessage {
 
   /** One attempt to take a step among the workers. */
   record Round(long term, long step, long number) {
-    private ByteWriter write(ByteWriter out) {
+    ByteWriter write(ByteWriter out) {
       return out.int64(term).varint(step).varint(number);
     }
 
-    private static Round read(ByteReader in) {
+    static Round read(ByteReader in) {
       return new Round(in.int64(), in.varint(), in.varint());
     }
   }
@@ -73,7 +82,15 @@ public sealed interface PeerMessage extends TrainingMessage {
   }
 
   /** A worker and its address. */
-  record Member(NodeId id, String address) {}
+  record Member(NodeId id, String address) {
+    void write(ByteWriter out) {
+      out.text(id.value()).text(address);
+    }
+
+    static Member read(ByteReader in) {
+      return new Member(NodeId.of(in.text()), in.text());
+    }
+  }
 
   /**
    * Master to member: all gradients are ready. The member answers once it has the whole sum.
@@ -85,7 +102,7 @@ public sealed interface PeerMessage extends TrainingMessage {
     @Override
     public void write(ByteWriter out) {
       round.write(out.int8(34)).varint(members.size());
-      members.forEach(member -> out.text(member.id().value()).text(member.address()));
+      members.forEach(member -> member.write(out));
       out.varint(length);
     }
   }
@@ -117,7 +134,8 @@ public sealed interface PeerMessage extends TrainingMessage {
    * Master to member: the sum counts, so each replica applies it.
    *
    * @param slots the number of the optimizer's state vectors
-   * @param checksum of the master's state before the step; 0 except at a checkpoint
+   * @param checksum of the master's state before the step; 0 except at a checkpoint. In a job of
+   *     replicas, 1 requests the checksum from the member
    * @param optimizer its settings in this step; empty for a user's optimizer
    */
   record Commit(Round round, double weight, int slots, int checksum, ByteArraySlice optimizer)
@@ -207,11 +225,7 @@ public sealed interface PeerMessage extends TrainingMessage {
                 new Task(Work.read(in), in.varint(), in.bool(), in.bool(), 0, false), block(in));
         case 30 -> new Data(in.text(MAX_TEXT_BYTES, "description"));
         case 33 -> new Ready(Work.read(in), in.varint(), in.float64(), in.float64(), in.int32());
-        case 34 ->
-            new Roster(
-                Round.read(in),
-                list(in, () -> new Member(NodeId.of(in.text()), in.text())),
-                number(in));
+        case 34 -> new Roster(Round.read(in), list(in, () -> Member.read(in)), number(in));
         case 35 ->
             new Exchange(
                 Round.read(in),
@@ -220,14 +234,14 @@ public sealed interface PeerMessage extends TrainingMessage {
                 list(in, () -> new Subtree(number(in), number(in))),
                 block(in));
         case 36 -> new Commit(Round.read(in), in.float64(), number(in), in.int32(), block(in));
-        default -> throw in.malformed("message kind " + kind);
+        default -> ReplicaMessage.read(kind, in);
       };
     } catch (IllegalArgumentException e) {
       throw in.malformed(e.getMessage());
     }
   }
 
-  private static <T> List<T> list(ByteReader in, Supplier<T> element) {
+  static <T> List<T> list(ByteReader in, Supplier<T> element) {
     List<T> list = new ArrayList<>();
     for (int left = in.count(1, "elements"); left > 0; left--) {
       list.add(element.get());

@@ -155,10 +155,23 @@ public final class ShardComputer<B> {
   /** The call of {@link BatchSource#batch} that returns the rows of the last gradient. */
   public String lastBatch() {
     List<Number> last = requested;
-    int shards = options.shards();
     return last.isEmpty()
         ? "none"
-        : "batch(" + last.get(0) + "," + last.get(1) + "," + last.get(2) + "," + shards + ")";
+        : batchCall(last.get(0), last.get(1), last.get(2), options.shards());
+  }
+
+  /** A call of {@link BatchSource#batch}, as the log names it. */
+  public static String batchCall(Number epoch, Number step, Number shard, int shards) {
+    return "batch(" + epoch + "," + step + "," + shard + "," + shards + ")";
+  }
+
+  /** The steps of an epoch, which must be at least 1. */
+  public static long stepsPerEpoch(BatchSource<?> batches) {
+    long stepsPerEpoch = batches.stepsPerEpoch();
+    if (stepsPerEpoch < 1) {
+      throw new TrainingException("stepsPerEpoch must be at least 1, was " + stepsPerEpoch);
+    }
+    return stepsPerEpoch;
   }
 
   /** A result that consists of {@code vector} alone, with all its bits. */
@@ -207,10 +220,7 @@ public final class ShardComputer<B> {
   private Loss gradient(
       Work work, long dataStep, float[] model, float[] into, BooleanSupplier cancelled)
       throws Exception {
-    long stepsPerEpoch = batches.stepsPerEpoch();
-    if (stepsPerEpoch < 1) {
-      throw new TrainingException("stepsPerEpoch must be at least 1, was " + stepsPerEpoch);
-    }
+    long stepsPerEpoch = stepsPerEpoch(batches);
     long epoch = dataStep / stepsPerEpoch;
     requested = List.of(epoch, dataStep % stepsPerEpoch, work.shard());
     B batch = batches.batch(epoch, dataStep % stepsPerEpoch, work.shard(), options.shards());

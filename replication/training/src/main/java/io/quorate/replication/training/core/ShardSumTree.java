@@ -5,6 +5,7 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.codec.BFloat16Codec;
 import io.quorate.replication.training.codec.FloatVectorKernels;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -65,7 +66,8 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
     return new Subtree(0, shards);
   }
 
-  private Subtree left(Subtree node) {
+  /** The first child of {@code node}, which has several shards. */
+  public Subtree left(Subtree node) {
     int most = node.to - node.from - 1;
     return new Subtree(node.from, node.from + (chained ? most : Integer.highestOneBit(most)));
   }
@@ -92,7 +94,7 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
    */
   int segmentLength(int parameters, List<NodeId> holders, long passNanos) {
     Map<NodeId, Integer> parts = new TreeMap<>();
-    countParts(root(), holders, parts);
+    parts(holders).values().forEach(holder -> parts.merge(holder, 1, Integer::sum));
     int share = (parameters - 1) / parts.size() + 1;
     // Rounding to a power of two lets the next step reuse the buffers.
     long carried = Long.highestOneBit(parameters * MAX_MESSAGE_NANOS / Math.max(1, passNanos));
@@ -108,13 +110,20 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
     return (share - 1) / waves + 1;
   }
 
-  private void countParts(Subtree node, List<NodeId> holders, Map<NodeId, Integer> parts) {
+  /** The largest subtrees whose shards have one holder, in the order of the shards. */
+  public Map<Subtree, NodeId> parts(List<NodeId> holders) {
+    Map<Subtree, NodeId> parts = new LinkedHashMap<>();
+    findParts(root(), holders, parts);
+    return parts;
+  }
+
+  private void findParts(Subtree node, List<NodeId> holders, Map<Subtree, NodeId> parts) {
     NodeId first = holders.get(node.from);
     if (holders.subList(node.from, node.to).stream().allMatch(first::equals)) {
-      parts.merge(first, 1, Integer::sum);
+      parts.put(node, first);
     } else {
-      countParts(left(node), holders, parts);
-      countParts(node.without(left(node)), holders, parts);
+      findParts(left(node), holders, parts);
+      findParts(node.without(left(node)), holders, parts);
     }
   }
 

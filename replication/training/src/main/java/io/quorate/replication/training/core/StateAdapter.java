@@ -39,9 +39,7 @@ public final class StateAdapter {
    */
   public static TrainingState adapt(Saved saved, String optimizer, TrainingState like) {
     boolean keeps =
-        ParameterGroupOptimizer.kind(saved.optimizer())
-                .equals(ParameterGroupOptimizer.kind(optimizer))
-            && saved.slots().size() == like.slots().length;
+        isSameKind(saved.optimizer(), optimizer) && saved.slots().size() == like.slots().length;
     float[][] slots = keeps ? saved.slots().toArray(float[][]::new) : like.slots();
     long[] clocks = like.clocks().clone();
     if (clocks.length > 0 && clocks.length == saved.clocks().length) {
@@ -55,6 +53,11 @@ public final class StateAdapter {
         new OptimizerTuning(factor, keeps ? saved.tuning().optimizerStart() : step);
     float[][] residuals = residuals(saved.residuals(), like);
     return new TrainingState(step, saved.parameters(), slots, residuals, clocks, tuning).filled();
+  }
+
+  /** Returns whether the optimizers with these descriptions can use each other's state. */
+  public static boolean isSameKind(String one, String other) {
+    return ParameterGroupOptimizer.kind(one).equals(ParameterGroupOptimizer.kind(other));
   }
 
   private static float[][] residuals(List<float[]> saved, TrainingState like) {

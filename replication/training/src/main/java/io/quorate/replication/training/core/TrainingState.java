@@ -59,6 +59,11 @@ public record TrainingState(
         .toArray(float[][]::new);
   }
 
+  /** This state, which has no vectors, after {@code steps} steps. */
+  public TrainingState at(long steps) {
+    return new TrainingState(steps, parameters, slots, residuals, clocks, tuning);
+  }
+
   /** This state with the optimizer's rates multiplied by {@code factor}. */
   TrainingState scaled(double factor) {
     OptimizerTuning scaled =
@@ -68,14 +73,20 @@ public record TrainingState(
 
   /** SHA-256 over step, parameters and optimizer state, as lower-case hex. */
   public String digest() {
+    MessageDigest sha = beginDigest(step);
+    chunks(parameters).forEach(sha::update);
+    for (float[] slot : slots) {
+      chunks(slot).forEach(sha::update);
+    }
+    return HexFormat.of().formatHex(sha.digest());
+  }
+
+  /** The {@link #digest} of a state after {@code step} steps, before its vectors. */
+  public static MessageDigest beginDigest(long step) {
     try {
       MessageDigest sha = MessageDigest.getInstance("SHA-256");
       sha.update(new ByteWriter(Long.BYTES).int64(step).toByteArray());
-      chunks(parameters).forEach(sha::update);
-      for (float[] slot : slots) {
-        chunks(slot).forEach(sha::update);
-      }
-      return HexFormat.of().formatHex(sha.digest());
+      return sha;
     } catch (NoSuchAlgorithmException e) {
       throw new AssertionError("every Java platform has SHA-256", e);
     }

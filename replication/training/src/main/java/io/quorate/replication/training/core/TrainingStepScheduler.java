@@ -15,7 +15,7 @@ import java.util.function.Supplier;
  * Schedules the steps of a job under its {@link SyncPolicy}: assigns work, and decides how results
  * change the state. A part of {@link MasterCore}, which tracks the workers. Pure.
  */
-abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
+abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun, ReplicaScheduler {
   /** The time without a completed step after which the job reports the cause. */
   private static final long STALL_NANOS = 60_000_000_000L;
 
@@ -131,7 +131,7 @@ abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
   }
 
   /** The number of parameters. */
-  final int parameters() {
+  int parameters() {
     return state.parameters().length;
   }
 
@@ -198,6 +198,24 @@ abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
       effects.add(new MasterCore.Requested(steps));
     }
     effects.add(new MasterCore.Save(steps, state));
+  }
+
+  /** Adds a result to the statistics of the step, and returns whether it counts. */
+  final boolean count(ShardAssignmentTable.Verdict verdict, Work work, ShardResult result) {
+    if (verdict == ShardAssignmentTable.Verdict.COUNTS) {
+      tally.arrived(result);
+      return true;
+    }
+    tally.copyWasted();
+    if (verdict == ShardAssignmentTable.Verdict.DISAGREES) {
+      effects.add(new MasterCore.Disagreement(result.worker(), work.step(), work.shard()));
+    }
+    return false;
+  }
+
+  /** Records a result that stays at {@code worker}; returns whether it counts. */
+  boolean hold(NodeId worker, PeerMessage.Ready ready, long nowNanos) {
+    return false;
   }
 
   /** Returns whether another result of {@code work} has arrived already. */

@@ -20,6 +20,7 @@ import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.JobStoreRegistry;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import io.quorate.replication.training.BatchSource;
+import io.quorate.replication.training.BrokenReplicaException;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
@@ -356,6 +357,10 @@ public final class JobDriver implements Lifecycle {
   }
 
   private void broken(Throwable error, boolean isOwnRun) {
+    if (error instanceof BrokenReplicaException replica) {
+      log.error("replica is broken, the node leaves the job job={}", job, replica);
+      ledger.reportBroken(replica);
+    }
     if (isOwnRun) {
       leave(attempt, error);
     } else {

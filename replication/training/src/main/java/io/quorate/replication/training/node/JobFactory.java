@@ -3,6 +3,7 @@ package io.quorate.replication.training.node;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.core.JobState;
+import java.util.Optional;
 
 /** Opens the parts of one job as the application has configured them. The calls may block. */
 public interface JobFactory {
@@ -12,7 +13,15 @@ public interface JobFactory {
   /** The store for the master of {@code term}. */
   CheckpointStore checkpoints(long term);
 
-  MasterDriver master(long term, JobState.Plan plan, CheckpointStore store, JobJournal journal);
+  MasterDriver master(
+      long term,
+      JobState.Plan plan,
+      CheckpointStore store,
+      JobJournal journal,
+      Optional<ReplicaSession> session);
+
+  /** Begins to use this node's replica; empty in a job on arrays. Returns at once. */
+  Optional<ReplicaSession> session(long attempt);
 
   RunArguments arguments();
 

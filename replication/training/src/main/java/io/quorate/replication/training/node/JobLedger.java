@@ -10,6 +10,7 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.ClosingStage;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
@@ -18,6 +19,7 @@ import io.quorate.core.status.HealthFinding;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
 import io.quorate.replication.cluster.JobStoreRegistry;
+import io.quorate.replication.training.BrokenReplicaException;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobState;
@@ -100,6 +102,10 @@ final class JobLedger {
 
   private boolean refreshWaits;
   private volatile boolean hasLeft;
+
+  /** The problem that has ended this node's part. The record drops its note with the next save. */
+  private volatile Optional<HealthFinding> lastingProblem = Optional.empty();
+
   private volatile boolean isOnlyMember;
 
   JobLedger(ClusterNode cluster, String job) {
@@ -143,6 +149,16 @@ final class JobLedger {
               return CompletableFuture.allOf();
             }));
     return vacated;
+  }
+
+  /** Reports the broken replica of this node until the job is opened again. */
+  void reportBroken(BrokenReplicaException cause) {
+    lastingProblem =
+        Optional.of(
+            new HealthFinding(
+                "node " + environment.self() + " has left training job " + job,
+                "its replica is broken: " + FailureInspector.reason(cause),
+                "check the device of that node, and restart its process"));
   }
 
   /** Replaces the observer. */
@@ -347,6 +363,7 @@ final class JobLedger {
             .with(LEFT, Optional.of(hasLeft).filter(left -> left))
             .with(observer.report());
     List<HealthFinding> findings = new ArrayList<>(observer.finding().stream().toList());
+    lastingProblem.ifPresent(findings::add);
     if (!finished && !now.note().isEmpty()) {
       report = report.with("cause", publicNote(now));
       findings.add(0, findingOf(now));

@@ -58,6 +58,9 @@ final class JobRoleRunner {
   private final JobFactory factory;
   private final Attempt attempt;
 
+  /** Present in a job of replicas. The replica keeps its state when the node changes its role. */
+  private final Optional<ReplicaSession> session;
+
   /** Empty on a node that only assists as a worker. */
   private final Optional<ClusterNode.Election> election;
 
@@ -87,6 +90,8 @@ final class JobRoleRunner {
     this.ledger = ledger;
     this.factory = factory;
     this.attempt = attempt;
+    this.session = factory.session(attempt.number);
+    session.ifPresent(own -> own.broken().thenAccept(broken::complete));
     this.election =
         mayLead
             ? Optional.of(factory.election(cluster, JobTableRegistry.electionOf(attempt.job)))
@@ -182,7 +187,7 @@ final class JobRoleRunner {
 
   private CompletableFuture<Void> startWorker(
       Supplier<Optional<NodeId>> lookup, Optional<WorkerHost> host) {
-    WorkerDriver.Leader leader = new WorkerDriver.Leader(lookup, host);
+    WorkerDriver.Leader leader = new WorkerDriver.Leader(lookup, host, session);
     return scope
         .blocking(
             environment.callbackExecutor(), () -> attempt.data.worker(attempt.plan.run(), leader))
@@ -211,7 +216,9 @@ final class JobRoleRunner {
             new FencedJournal.Tenure(attempt.job, attempt.number, term, attempt.plan),
             store);
     return new Leading(
-        factory.master(term, attempt.plan, store, journal), journal, new CompletableFuture<>());
+        factory.master(term, attempt.plan, store, journal, session),
+        journal,
+        new CompletableFuture<>());
   }
 
   private void lead(Leading master) {
@@ -221,7 +228,9 @@ final class JobRoleRunner {
     scope.then(
         master.driver.report(),
         (result, failure) -> {
-          if (leading.equals(Optional.of(master))) {
+          // With a broken replica, only this node has failed, and another master continues.
+          boolean isBroken = session.filter(own -> own.broken().isDone()).isPresent();
+          if (leading.equals(Optional.of(master)) && !isBroken) {
             FutureCombinators.pipe(record(master.journal, result, failure), master.recorded);
           }
         });
@@ -295,7 +304,11 @@ final class JobRoleRunner {
             within(
                 scope,
                 RECORD_NANOS,
-                election.map(Lifecycle::shutdown).orElseGet(CompletableFuture::allOf)));
+                election.map(Lifecycle::shutdown).orElseGet(CompletableFuture::allOf)))
+        .thenCompose(left ->
+            session
+                .map(own -> within(scope, SUSPEND_NANOS, own.close()))
+                .orElseGet(CompletableFuture::allOf));
   }
 
   private CompletableFuture<Void> suspend(Leading master) {

@@ -24,6 +24,7 @@ import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.PeerMessage;
+import io.quorate.replication.training.core.ReplicaMessage;
 import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingState;
@@ -74,6 +75,10 @@ public final class MasterDriver {
   private final EventLoop events;
   private final Scope loop;
   private final StepReductionDriver reductionDriver;
+
+  /** Present in a job of replicas. */
+  private final Optional<ReplicaStepDriver> replicas;
+
   private final CheckpointRequestHandler checkpoints;
   private final MasterPlan plan;
   private final Optional<BestCheckpointSelector> best;
@@ -127,6 +132,18 @@ public final class MasterDriver {
     this.reductionDriver =
         new StepReductionDriver(
             loop, environment, plan, saver, this::nowNanos, this::stepIfLeading);
+    boolean showsModels = listener != TrainingListener.NONE;
+    this.replicas =
+        plan.session()
+            .map(own ->
+                new ReplicaStepDriver(
+                    loop,
+                    environment,
+                    plan,
+                    saver,
+                    new ReplicaModelReader(own, showsModels, reporter::tell),
+                    this::nowNanos,
+                    this::stepIfLeading));
     this.checkpoints = new CheckpointRequestHandler(environment, loop, saver, plan.optimizer());
     this.plan = plan;
     this.best =
@@ -149,8 +166,22 @@ public final class MasterDriver {
 
     driver.loop.then(
         driver.saver.newest(fresh, plan.acceptsOtherSettings()),
-        (state, failure) -> driver.begin(state, failure));
+        (state, failure) -> driver.load(state, failure));
     return driver.view;
+  }
+
+  private void load(TrainingState state, Throwable failure) {
+    if (replicas.isEmpty() || stopped || failure != null) {
+      begin(state, Optional.empty(), failure);
+      return;
+    }
+    loop.then(
+        replicas.get().load(state),
+        (start, problem) ->
+            begin(
+                problem == null ? state.at(start.stamp().step()) : state,
+                Optional.ofNullable(start),
+                problem));
   }
 
   WorkerHost host() {
@@ -261,7 +292,8 @@ public final class MasterDriver {
     report.completeExceptionally(closed);
   }
 
-  private void begin(TrainingState state, Throwable failure) {
+  private void begin(
+      TrainingState state, Optional<MasterSettings.Replicas> start, Throwable failure) {
     if (stopped) {
       return;
     }
@@ -276,11 +308,12 @@ public final class MasterDriver {
             plan.term(),
             options,
             plan.run().steps(),
-            plan.modelEvery(),
+            plan.modelEvery() == 0 ? Long.MAX_VALUE : plan.modelEvery(),
             saver.saves(),
             plan.bufferBytes(),
             plan.amongWorkers(),
-            saver.order());
+            saver.order(),
+            start);
     core = new MasterCore(settings, state, nowNanos());
     Handler handler =
         new Handler() {
@@ -316,8 +349,9 @@ public final class MasterDriver {
       return;
     }
     channel = opened;
-    reductionDriver.open(
-        new TrainingRequestSender(environment, loop, opened, options), saver.order(), host);
+    TrainingRequestSender sender = new TrainingRequestSender(environment, loop, opened, options);
+    reductionDriver.open(sender, saver.order(), host);
+    replicas.ifPresent(own -> own.open(sender));
     reporter.begin(view, step);
     best.ifPresent(BestCheckpointSelector::resume);
     step(new MasterCore.Numbered(runOfWorkers));
@@ -334,6 +368,7 @@ public final class MasterDriver {
   private void tick() {
     step(new MasterCore.Tick(nowNanos()));
     if (channel != null) {
+      replicas.ifPresent(ReplicaStepDriver::tick);
       timer = loop.schedule(TICK_NANOS, this::tick);
     }
   }
@@ -345,9 +380,15 @@ public final class MasterDriver {
       if (message instanceof PeerMessage.Offer offer) {
         // A malformed address must not reach a roster.
         Address.parse(offer.address());
+      } else if (message instanceof ReplicaMessage.StateOffer offer) {
+        Address.parse(offer.address());
       }
     } catch (MalformedException | IllegalArgumentException e) {
       request.refuse(e.getMessage());
+      return;
+    }
+    if (plan.session().isPresent() && ReplicaSession.serves(message)) {
+      plan.session().get().serve(request, message);
       return;
     }
     if (message instanceof PeerMessage.OfRound && host.worker().isPresent()) {
@@ -390,6 +431,9 @@ public final class MasterDriver {
   }
 
   private void perform(MasterCore.Effect effect) {
+    if (replicas.isPresent() && replicas.get().perform(effect)) {
+      return;
+    }
     if (effect instanceof MasterCore.Answer answer) {
       requests.remove(answer.id()).respond(answer.message().encode());
     } else if (effect instanceof MasterCore.AnswerFloats answer) {
@@ -448,6 +492,7 @@ public final class MasterDriver {
   }
 
   private void saved() {
+    replicas.ifPresent(ReplicaStepDriver::saved);
     reductionDriver.resume();
     reportIfDone();
   }
@@ -459,6 +504,7 @@ public final class MasterDriver {
     }
     log.info("training finished job={} steps={}", options.job(), last.steps());
     completed = Optional.of(last);
+    replicas.ifPresent(own -> own.complete(last.steps()));
     refuseRequests();
     completedNanos = nowNanos();
     // Runs after the remaining effects, which may start a save.
@@ -500,7 +546,9 @@ public final class MasterDriver {
       return;
     }
     loop.then(
-        reductionDriver.report(completed.get(), unsaved),
+        replicas
+            .map(own -> own.report(unsaved))
+            .orElseGet(() -> reductionDriver.report(completed.get(), unsaved)),
         (result, failure) ->
             reporter.afterAll(() -> FutureCombinators.settle(report, result, failure)));
   }
@@ -508,6 +556,7 @@ public final class MasterDriver {
   private void stop(Throwable reason) {
     stopped = true;
     saver.close();
+    replicas.ifPresent(ReplicaStepDriver::close);
     reductionDriver.close();
     loop.close();
     if (completed.isPresent() && !reported) {

@@ -15,6 +15,7 @@ import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobDescription;
 import io.quorate.replication.training.core.PeerMessage;
+import io.quorate.replication.training.core.ReplicaMessage;
 import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.nio.ByteOrder;
@@ -75,6 +76,7 @@ final class MasterLink {
   private final int parameters;
 
   private final LeaderLookup leader;
+  private final Optional<ReplicaSession> session;
 
   /** Set before the first request. */
   private TrainingRequestSender sender;
@@ -129,7 +131,9 @@ final class MasterLink {
       TrainingOptions options,
       WorkerData<?> data,
       int parameters,
-      LeaderLookup leader) {
+      LeaderLookup leader,
+      Optional<ReplicaSession> session) {
+    this.session = session;
     this.options = options;
     this.data = data;
     this.parameters = parameters;
@@ -298,11 +302,20 @@ final class MasterLink {
 
   private CompletableFuture<Void> offer() {
     boolean replicates = AllReduceMembership.isPossible(options, parameters);
-    return ask(new PeerMessage.Offer(term, sender.advertised(), replicates))
+    TrainingMessage offer =
+        session.isPresent()
+            ? new ReplicaMessage.StateOffer(
+                term, sender.advertised(), session.get().join(term, sender))
+            : new PeerMessage.Offer(term, sender.advertised(), replicates);
+    return ask(offer)
         .handle((answer, failure) -> {
+          if (answer instanceof TrainingMessage.Rejected rejected) {
+            throw new RejectedWorkerException(rejected.reason());
+          }
           offered = answer instanceof TrainingMessage.Taken;
           // A master of 0.3.0 refuses replicas. After a lost answer, the worker joins again.
-          if (failure != null && !(FailureInspector.cause(failure) instanceof RefusedException)) {
+          boolean isRefused = FailureInspector.cause(failure) instanceof RefusedException;
+          if (failure != null && (session.isPresent() || !isRefused)) {
             leave();
           }
           return null;

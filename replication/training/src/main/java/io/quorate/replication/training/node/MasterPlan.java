@@ -10,7 +10,8 @@ import java.util.function.ToDoubleFunction;
 /**
  * The configuration of a master, documented in its builder.
  *
- * @param initial the parameters at step 0; not copied
+ * @param initial the parameters at step 0; not copied, and empty in a job of replicas
+ * @param modelEvery 0 for a model with each checkpoint of a job of replicas
  */
 public record MasterPlan(
     TrainingOptions options,
@@ -24,4 +25,5 @@ public record MasterPlan(
     boolean amongWorkers,
     Optional<ToDoubleFunction<TrainingModel>> validation,
     JobRun run,
-    JobJournal journal) {}
+    JobJournal journal,
+    Optional<ReplicaSession> session) {}

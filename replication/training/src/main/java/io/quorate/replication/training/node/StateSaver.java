@@ -5,6 +5,7 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.DataDescription;
@@ -14,6 +15,9 @@ import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.TrainingState;
+import java.util.Comparator;
+import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -77,6 +81,15 @@ final class StateSaver {
 
   private boolean closed;
 
+  /** The checkpoint from which the state comes. */
+  private Optional<CheckpointInfo> origin = Optional.empty();
+
+  /** Present in a job of replicas, whose states have no vectors. */
+  private final Optional<ReplicaSession> session;
+
+  /** The vectors of the states that may still be written. */
+  private final Map<MasterCore.Save, ReplicaSnapshot> snapshots = new IdentityHashMap<>();
+
   /** A state that could not be saved in {@code attempts} attempts. */
   private record Unsaved(MasterCore.Save save, Throwable cause, int attempts) {
     String reason() {
@@ -101,6 +114,7 @@ final class StateSaver {
     this.announcement = announcement;
     this.onIdle = onIdle;
     this.parameters = plan.initial().length;
+    this.session = plan.session();
   }
 
   /**
@@ -129,6 +143,7 @@ final class StateSaver {
 
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
     isFresh = false;
+    origin = Optional.of(checkpoint);
     allowsTree = StateShardCodec.has(checkpoint, StateShardCodec.ORDER);
     keepsData = !run.isOtherRun(checkpoint);
     traits = keepsData ? ModelTraits.in(itsData) : ModelTraits.NONE;
@@ -147,7 +162,13 @@ final class StateSaver {
 
   /** The order of the run's additions, once its state has been read. */
   ShardSumTree order() {
-    return ShardSumTree.of(options, ShardSumTree.isChained(options, parameters, allowsTree));
+    return ShardSumTree.of(
+        options, session.isEmpty() && ShardSumTree.isChained(options, parameters, allowsTree));
+  }
+
+  /** The checkpoint that {@link #newest} has read. */
+  Optional<CheckpointInfo> origin() {
+    return origin;
   }
 
   /** The lineage of the model after {@code step}. A model that is saved again keeps its own. */
@@ -240,10 +261,31 @@ final class StateSaver {
   /** Stops the retries. */
   void close() {
     closed = true;
+    releaseSnapshots();
+  }
+
+  private void releaseSnapshots() {
+    Stream<MasterCore.Save> later =
+        closed
+            ? Stream.empty()
+            : Stream.concat(waiting.stream(), unsaved.map(Unsaved::save).stream());
+    List<MasterCore.Save> needed = Stream.concat(saving.stream(), later).toList();
+    snapshots.keySet().stream()
+        .filter(save -> needed.stream().noneMatch(other -> other == save))
+        .sorted(Comparator.comparingLong(MasterCore.Save::step))
+        .toList()
+        .forEach(save -> snapshots.remove(save).release());
+  }
+
+  /** Saves the present state, whose vectors are in {@code snapshot}, and releases the snapshot. */
+  void save(MasterCore.Save save, ReplicaSnapshot snapshot) {
+    snapshots.put(save, snapshot);
+    save(save);
+    releaseSnapshots();
   }
 
   void save(MasterCore.Save save) {
-    if (checkpoints.isEmpty() || closed) {
+    if (checkpoints.isEmpty() || closed || (session.isPresent() && !snapshots.containsKey(save))) {
       return;
     }
     if (isBusy()) {
@@ -260,13 +302,14 @@ final class StateSaver {
     unsaved = unsaved.filter(last -> last.save() == save);
     CheckpointStore store = checkpoints.get();
     try {
-      store
-          .save(
-              save.step(),
-              run.mark(StateShardCodec.metadataOf(save.state(), metadata)),
-              StateShardCodec.withRun(
-                  StateShardCodec.shards(save.state(), data), lineage(save.step()), order()),
-              SaveProgress.NONE)
+      Map<String, String> marked = run.mark(StateShardCodec.metadataOf(save.state(), metadata));
+      Map<String, ShardSource> shards =
+          StateShardCodec.withRun(
+              StateShardCodec.shards(save.state(), data), lineage(save.step()), order());
+      (session.isPresent()
+              ? snapshots.get(save).shards().thenAccept(shards::putAll)
+              : CompletableFuture.allOf())
+          .thenCompose(ready -> store.save(save.step(), marked, shards, SaveProgress.NONE))
           .thenCompose(info -> journal.saved(info).thenApply(recorded -> info))
           .whenCompleteAsync((saved, problem) -> saved(save, saved, problem, outcome), loop);
     } catch (RuntimeException e) {
@@ -317,6 +360,7 @@ final class StateSaver {
     Optional<MasterCore.Save> next = waiting;
     waiting = Optional.empty();
     next.ifPresent(this::save);
+    releaseSnapshots();
     onIdle.run();
   }
 }

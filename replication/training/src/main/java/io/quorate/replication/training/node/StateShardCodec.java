@@ -123,6 +123,42 @@ public final class StateShardCodec {
     return shards;
   }
 
+  /** The shard of a vector of a {@link io.quorate.replication.training.Replica}'s state. */
+  static String nameOf(int vector) {
+    return vector == 0 ? PARAMETERS : SLOT + (vector - 1);
+  }
+
+  /**
+   * The number of vectors that a replica takes from {@code checkpoint}. As in {@link StateAdapter},
+   * an optimizer of another kind begins with zeros.
+   *
+   * @throws TrainingException if one of them has another size
+   */
+  static int usableVectors(CheckpointInfo checkpoint, Optimizer optimizer, long size) {
+    int saved = 1;
+    while (has(checkpoint, nameOf(saved))) {
+      saved++;
+    }
+    String itsOptimizer = checkpoint.metadata().get(OPTIMIZER);
+    boolean keepsSlots =
+        saved == 1 + optimizer.slots()
+            && StateAdapter.isSameKind(itsOptimizer, optimizer.description());
+    int count = keepsSlots ? saved : 1;
+    for (int i = 0; i < count; i++) {
+      requireLength(checkpoint, nameOf(i), entries(checkpoint, nameOf(i)), size);
+    }
+    return count;
+  }
+
+  private static void requireLength(
+      CheckpointInfo checkpoint, String name, long entries, long expected) {
+    if (entries != expected) {
+      String found = " has " + entries + " entries in " + name;
+      throw new TrainingException(
+          "checkpoint " + checkpoint.id() + found + ", expected " + expected);
+    }
+  }
+
   private static void write(float[] vector, OutputStream out) throws IOException {
     for (byte[] chunk : TrainingState.chunks(vector)) {
       out.write(chunk);
@@ -181,7 +217,7 @@ public final class StateShardCodec {
   }
 
   /**
-   * Reads the state from {@code checkpoint}.
+   * Reads the state from {@code checkpoint}; without its vectors if {@code like} has none.
    *
    * @param adapt whether other settings are accepted if job and model are the same
    * @return fails with {@link TrainingException} if the checkpoint belongs to another job, model or
@@ -215,7 +251,10 @@ public final class StateShardCodec {
         all = all.thenCompose(done -> store.read(checkpoint, name, contents.get(name)));
       } else {
         all =
-            all.thenCompose(done -> vector(store, checkpoint, name))
+            all.thenCompose(done ->
+                    like.parameters().length == 0
+                        ? CompletableFuture.completedFuture(new float[0])
+                        : vector(store, checkpoint, name))
                 .thenAccept(vector -> vectors.put(name, vector));
       }
     }
@@ -267,19 +306,7 @@ public final class StateShardCodec {
     long[] clocks = saved == null ? new long[0] : clocks(checkpoint, saved.toByteArray(), like);
     ByteArrayOutputStream tuning = contents.get(TUNING);
     int length = like.parameters().length;
-    vectors.forEach((name, vector) -> {
-      if (vector.length != length) {
-        throw new TrainingException(
-            "checkpoint "
-                + checkpoint.id()
-                + " has "
-                + vector.length
-                + " entries in "
-                + name
-                + ", expected "
-                + length);
-      }
-    });
+    vectors.forEach((name, vector) -> requireLength(checkpoint, name, vector.length, length));
     return new StateAdapter.Saved(
         checkpoint.step(),
         checkpoint.metadata().get(OPTIMIZER),

@@ -6,6 +6,7 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.core.ByteArraySlice;
+import io.quorate.replication.training.core.CheckpointSchedule;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardResult;
@@ -77,7 +78,7 @@ final class StepReductionDriver {
     this.core = core;
     this.parameters = plan.initial().length;
     this.bufferBytes = plan.bufferBytes();
-    this.checkpointEvery = plan.options().limits().checkpointEvery();
+    this.checkpointEvery = CheckpointSchedule.steps(plan.options());
   }
 
   void open(TrainingRequestSender sender, ShardSumTree order, WorkerHost host) {
@@ -177,7 +178,7 @@ final class StepReductionDriver {
 
   private void gather(PeerMessage.Roster members) {
     roster = Optional.of(members);
-    sender.meet(members);
+    sender.meet(members.members());
     byte[] message = members.encode();
     // The members' totals may still be on their way when this node has its own.
     CompletableFuture<Object> first = new CompletableFuture<>();

@@ -173,6 +173,13 @@ final class TrainingProgressReporter {
           failed.reason());
       listeners.tell(
           listener -> listener.onFailure(worker, failed.step(), failed.shard(), failed.reason()));
+    } else if (effect instanceof MasterCore.Excluded excluded) {
+      log.warn(
+          "training continues without a worker job={} worker={} pause={} reason={}",
+          options.job(),
+          excluded.worker(),
+          excluded.pause(),
+          excluded.reason());
     } else if (effect instanceof MasterCore.Disagreement differs) {
       log.warn(
           "gradient function is not pure job={} worker={} step={} shard={}",

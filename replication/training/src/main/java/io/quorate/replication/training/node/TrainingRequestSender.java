@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /**
  * Sends the requests of a master or worker, with a time-out that follows the round trip to each
@@ -66,14 +67,14 @@ final class TrainingRequestSender {
     return window;
   }
 
-  /** Makes the members of {@code roster} reachable, in place of those of the last roster. */
-  void meet(PeerMessage.Roster roster) {
-    if (roster.members().equals(met)) {
+  /** Makes the members of a roster reachable, in place of those of the last roster. */
+  void meet(List<PeerMessage.Member> roster) {
+    if (roster.equals(met)) {
       return;
     }
-    met = roster.members();
+    met = roster;
     Set<NodeId> members = new TreeSet<>();
-    for (PeerMessage.Member member : roster.members()) {
+    for (PeerMessage.Member member : roster) {
       if (!member.id().equals(self())) {
         members.add(member.id());
         transport.suggestPeer(member.id(), Address.parse(member.address()));
@@ -83,6 +84,13 @@ final class TrainingRequestSender {
     suggested.forEach(transport::forgetPeer);
     suggested.forEach(timeouts::remove);
     suggested = members;
+  }
+
+  /** Makes {@code member} reachable until a roster lacks it. */
+  void meet(PeerMessage.Member member) {
+    meet(
+        Stream.concat(met.stream().filter(its -> !its.id().equals(member.id())), Stream.of(member))
+            .toList());
   }
 
   /** Sends a request of an exchange, whose progress the master judges as a whole. */

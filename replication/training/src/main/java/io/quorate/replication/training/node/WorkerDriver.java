@@ -15,6 +15,7 @@ import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.GradientFunction;
+import io.quorate.replication.training.Replica;
 import io.quorate.replication.training.StagedGradient;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.ModelTraits;
@@ -34,7 +35,7 @@ public final class WorkerDriver {
   private final Scope loop;
   private final MasterLink link;
   private final GradientPool pool;
-  private final List<WorkerLane<?>> lanes = new ArrayList<>();
+  private final List<WorkerLane> lanes = new ArrayList<>();
   private final Environment environment;
   private final CompletableFuture<Void> finished = new CompletableFuture<>();
   private final CompletableFuture<PeerChannel> channel;
@@ -42,7 +43,10 @@ public final class WorkerDriver {
   /** Present if the channel belongs to this node's master. */
   private final Optional<WorkerHost> host;
 
-  /** Present once the endpoint is open. */
+  /** Present in a job of replicas. */
+  private final Optional<ReplicaSession> session;
+
+  /** Present in a job on arrays, once the endpoint is open. */
   private Optional<WorkerReplica> replica = Optional.empty();
 
   private WorkerDriver(
@@ -58,7 +62,8 @@ public final class WorkerDriver {
     this.loop = new Scope(events, environment.clock(), name, this::abandon);
     Executor lookups = environment.blockingExecutor("training-leader-" + options.job());
     LeaderLookup leader = new LeaderLookup(loop, lookups, master.lookup);
-    this.link = new MasterLink(loop, options, data, parameters, leader);
+    this.session = master.session;
+    this.link = new MasterLink(loop, options, data, parameters, leader, session);
     this.pool = new GradientPool(MemoryBudget.of(environment), options, parameters, parallelism);
     Handler handler =
         new Handler() {
@@ -66,6 +71,10 @@ public final class WorkerDriver {
           public void onRequest(Request request) {
             try {
               TrainingMessage message = TrainingMessage.decode(request.payload());
+              if (session.isPresent()) {
+                session.get().serve(request, message);
+                return;
+              }
               replica.ifPresentOrElse(
                   own -> own.serve(request, message), () -> request.refuse("worker is starting"));
             } catch (MalformedException e) {
@@ -83,12 +92,23 @@ public final class WorkerDriver {
    * The way to a worker's master.
    *
    * @param host present if the master runs on this node
+   * @param session present in a job of replicas
    */
-  public record Leader(Supplier<Optional<NodeId>> lookup, Optional<WorkerHost> host) {}
+  public record Leader(
+      Supplier<Optional<NodeId>> lookup,
+      Optional<WorkerHost> host,
+      Optional<ReplicaSession> session) {}
+
+  /** The source of a lane's gradients. */
+  public sealed interface Model {}
+
+  /** The only lane of a worker in a job of replicas. */
+  public record OnReplica<B>(Replica<B> replica, BatchSource<B> batches) implements Model {}
 
   /** The components of one lane. */
   public record Lane<B>(
-      GradientFunction<B> function, BatchSource<B> batches, GradientLaneStages stages) {
+      GradientFunction<B> function, BatchSource<B> batches, GradientLaneStages stages)
+      implements Model {
     /** Creates a lane for a plain gradient function. */
     public static <B> Lane<B> of(GradientFunction<B> function, BatchSource<B> batches) {
       return new Lane<>(function, batches, GradientLaneStages.NONE);
@@ -105,7 +125,7 @@ public final class WorkerDriver {
   /** The data of a worker, a factory for its lanes, and the number of its run, or 0. */
   public record Lanes<B>(
       BatchSource<B> batches,
-      Function<BatchSource<B>, Lane<?>> factory,
+      Function<BatchSource<B>, Model> factory,
       long run,
       ModelTraits traits) {}
 
@@ -123,7 +143,10 @@ public final class WorkerDriver {
     WorkerDriver worker =
         new WorkerDriver(environment, options, parameters, parallelism, data, master);
     for (int number = 0; number < parallelism; number++) {
-      worker.add(lanes.factory.apply(data), parameters, number);
+      switch (lanes.factory.apply(data)) {
+        case Lane<?> lane -> worker.add(lane, parameters, number);
+        case OnReplica<?> lane -> worker.add(lane);
+      }
     }
     worker.loop.then(worker.channel, worker::begin);
     return worker;
@@ -132,8 +155,11 @@ public final class WorkerDriver {
   private <B> void add(Lane<B> lane, int parameters, int number) {
     ShardComputer<B> computer =
         new ShardComputer<>(link.options(), parameters, lane.function(), lane.batches());
-    lanes.add(
-        new WorkerLane<>(environment, loop, link, computer, lane.stages(), number, this::end));
+    lanes.add(new ArrayLane<>(environment, loop, link, computer, lane.stages(), number, this::end));
+  }
+
+  private <B> void add(OnReplica<B> lane) {
+    lanes.add(new ReplicaLane<>(environment, loop, link, lane, session.orElseThrow(), this::end));
   }
 
   private void begin(PeerChannel opened, Throwable failure) {
@@ -144,10 +170,17 @@ public final class WorkerDriver {
     TrainingRequestSender sender =
         new TrainingRequestSender(environment, loop, opened, link.options());
     link.open(environment, sender, host);
-    WorkerReplica own = new WorkerReplica(environment, loop, link, pool);
-    replica = Optional.of(own);
-    host.ifPresent(master -> master.attach(own));
-    lanes.forEach(lane -> lane.open(own));
+    if (session.isEmpty()) {
+      WorkerReplica own = new WorkerReplica(environment, loop, link, pool);
+      replica = Optional.of(own);
+      host.ifPresent(master -> master.attach(own));
+    }
+    for (WorkerLane lane : lanes) {
+      switch (lane) {
+        case ArrayLane<?> arrays -> arrays.open(replica.orElseThrow());
+        case ReplicaLane<?> only -> only.begin();
+      }
+    }
   }
 
   /** The environment has closed, and so has this worker. */

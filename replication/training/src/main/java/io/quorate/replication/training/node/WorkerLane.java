@@ -5,20 +5,14 @@ import io.quorate.core.argument.Text;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
-import io.quorate.replication.training.GradientCodec;
-import io.quorate.replication.training.Loss;
+import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.PeerMessage;
-import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,24 +21,17 @@ import org.slf4j.LoggerFactory;
  * A lane of a worker: requests work, computes it on its own thread, submits the result, and
  * repeats. After any failure it requests work again, with a delay.
  */
-final class WorkerLane<B> {
+abstract sealed class WorkerLane permits ArrayLane, ReplicaLane {
   private static final Logger log = LoggerFactory.getLogger(WorkerLane.class);
   private static final long PAUSE_NANOS = 50_000_000;
   private static final int MAX_REASON = 500;
   private static final int MAX_CAUSES = 20;
 
   private final Environment environment;
-  private final Scope loop;
-  private final MasterLink link;
-  private final ShardComputer<B> computer;
+  final Scope loop;
+  final MasterLink link;
   private final int lane;
   private final Consumer<Optional<Throwable>> ending;
-  private final GradientLaneStages stages;
-  private final Executor threads;
-  private WorkerReplica replica;
-
-  /** The replica's array that this turn uses for its gradient. */
-  private Optional<float[]> borrowed = Optional.empty();
 
   /** The request for the next task, if it has left with the last result. */
   private Optional<MasterLink.EarlyPoll> early = Optional.empty();
@@ -63,26 +50,23 @@ final class WorkerLane<B> {
       Environment environment,
       Scope loop,
       MasterLink link,
-      ShardComputer<B> computer,
-      GradientLaneStages stages,
       int lane,
       Consumer<Optional<Throwable>> ending) {
     this.environment = environment;
     this.loop = loop;
     this.link = link;
-    this.computer = computer;
-    this.stages = stages;
     this.lane = lane;
     this.ending = ending;
-    this.threads = environment.blockingExecutor("training-" + link.options().job() + "-" + lane);
   }
 
-  void open(WorkerReplica replica) {
-    this.replica = replica;
-    begin();
-  }
+  /** Computes {@code task} and submits its result. */
+  abstract CompletableFuture<Void> perform(
+      TrainingMessage.Task task, Optional<ByteArraySlice> parameters);
 
-  private void begin() {
+  /** The call of {@link BatchSource#batch} that returns the rows of the last gradient. */
+  abstract String lastBatch();
+
+  final void begin() {
     if (stopped) {
       return;
     }
@@ -100,8 +84,6 @@ final class WorkerLane<B> {
 
   private void next(Throwable failure) {
     turns++;
-    borrowed.ifPresent(replica::giveBack);
-    borrowed = Optional.empty();
     current = Optional.empty();
     if (stopped) {
       return;
@@ -153,64 +135,19 @@ final class WorkerLane<B> {
     Work work = task.work();
     current = Optional.of(work);
     keepAlive(work, turns);
-    return replica
-        .begin(task)
-        .thenCompose(
-            entered -> work(task, link.model(task.version(), task.round() > 0, parameters)));
+    return perform(task, parameters);
   }
 
-  private CompletableFuture<Void> work(TrainingMessage.Task task, SharedModel model) {
-    Work work = task.work();
-    return begin(work)
-        .thenCompose(begun -> begun ? compute(task, model) : none())
-        .whenComplete((result, failure) -> model.release())
-        .thenCompose(result -> result.isEmpty() ? none() : settle(work, result))
-        .thenCompose(result -> handIn(task, result));
+  /** Requests the next task right behind the result of {@code done}. */
+  final void pollAfter(Work done) {
+    early = link.pollAfter(done);
   }
 
-  private static CompletableFuture<Optional<ShardComputer.Computed>> none() {
-    return CompletableFuture.completedFuture(Optional.empty());
+  final boolean isStopped() {
+    return stopped;
   }
 
-  /** Fetches the data that the work needs beside the parameters; false if it is not available. */
-  private CompletableFuture<Boolean> begin(Work work) {
-    if (stages == GradientLaneStages.NONE) {
-      return CompletableFuture.completedFuture(true);
-    }
-    return runStage(work, () -> stages.begin(work, () -> !isCurrent(work)));
-  }
-
-  /** Sends the data that other nodes need before the result may count. */
-  private CompletableFuture<Optional<ShardComputer.Computed>> settle(
-      Work work, Optional<ShardComputer.Computed> result) {
-    if (stages == GradientLaneStages.NONE) {
-      return CompletableFuture.completedFuture(result);
-    }
-    return runStage(work, stages::settle).thenApply(settled -> settled ? result : Optional.empty());
-  }
-
-  private CompletableFuture<Boolean> runStage(Work work, Callable<CompletableFuture<Void>> stage) {
-    return onThread(stage)
-        .thenCompose(begun -> begun)
-        .handleAsync((done, failure) -> failure, loop)
-        .thenCompose(failure -> isDone(work, failure));
-  }
-
-  /**
-   * Returns whether {@code work} can continue. Reports a failure to the master, unless the work is
-   * obsolete.
-   */
-  private CompletableFuture<Boolean> isDone(Work work, Throwable failure) {
-    if (failure == null) {
-      return CompletableFuture.completedFuture(true);
-    }
-    Throwable cause = FailureInspector.cause(failure);
-    return isCurrent(work) && !(cause instanceof CancellationException)
-        ? tellOfFailure(work, cause).thenApply(told -> false)
-        : CompletableFuture.completedFuture(false);
-  }
-
-  private CompletableFuture<Void> tellOfFailure(Work work, Throwable failure) {
+  final CompletableFuture<Void> tellOfFailure(Work work, Throwable failure) {
     String problem = withCause(failure);
     log.warn(
         "gradient failed node={} step={} shard={} reason={} rows={}",
@@ -218,7 +155,7 @@ final class WorkerLane<B> {
         work.step(),
         work.shard(),
         problem,
-        computer.lastBatch());
+        lastBatch());
     log.debug("gradient failed node={}", environment.self(), failure);
     String reason = Text.excerpt(problem, MAX_REASON);
     return link.ask(new TrainingMessage.Failed(work, reason)).handle((told, unheard) -> null);
@@ -233,74 +170,6 @@ final class WorkerLane<B> {
     String text = FailureInspector.text(failure);
     String cause = FailureInspector.text(first);
     return text.contains(cause) ? text : text + " (" + cause + ")";
-  }
-
-  /** Runs users' code on this lane's thread; the future completes on the loop. */
-  private <T> CompletableFuture<T> onThread(Callable<T> code) {
-    return loop.blocking(threads, code);
-  }
-
-  private CompletableFuture<Optional<ShardComputer.Computed>> compute(
-      TrainingMessage.Task task, SharedModel model) {
-    Work work = task.work();
-    return model
-        .arrived()
-        .thenCombine(
-            link.residualOf(work.step(), work.shard()),
-            (values, residual) -> compute(task, values, residual))
-        .thenCompose(computed -> computed);
-  }
-
-  private CompletableFuture<Optional<ShardComputer.Computed>> compute(
-      TrainingMessage.Task task, float[] model, float[] residual) {
-    Work work = task.work();
-    CompletableFuture<Optional<ShardComputer.Computed>> done = new CompletableFuture<>();
-    GradientCodec residualCodec =
-        task.exact() ? GradientCodec.dense() : link.options().codec().residualCodec();
-    Optional<GradientCodec> handedIn = Optional.of(residualCodec).filter(any -> task.checkpoint());
-    BooleanSupplier cancelled = () -> !isCurrent(work);
-    Optional<float[]> vector = replica.borrow(task);
-    borrowed = vector;
-    onThread(() ->
-            vector.isPresent()
-                ? computer.compute(work, model, vector.get(), cancelled)
-                : computer.compute(work, model, residual, handedIn, cancelled))
-        .whenComplete((computed, failure) -> {
-          if (stopped) {
-            // The failure of a cancelled gradient must not make the job return to its anchor.
-            done.complete(Optional.empty());
-          } else if (failure == null) {
-            link.remember(work.step(), work.shard(), residual, computed.residual());
-            done.complete(Optional.of(computed));
-          } else if (!isCurrent(work)) {
-            // Cancelled work may throw anything.
-            done.complete(Optional.empty());
-          } else {
-            tellOfFailure(work, failure).thenRun(() -> done.complete(Optional.empty()));
-          }
-        });
-    return done;
-  }
-
-  private CompletableFuture<Void> handIn(
-      TrainingMessage.Task task, Optional<ShardComputer.Computed> result) {
-    Work work = task.work();
-    if (result.isEmpty() || !isCurrent(work)) {
-      return CompletableFuture.completedFuture(null);
-    }
-    ShardComputer.Computed computed = result.get();
-    if (borrowed.isEmpty()) {
-      return link.deliver(work, computed, () -> isCurrent(work), () -> early = link.pollAfter(work))
-          .thenRun(() -> {});
-    }
-    Loss loss = computed.loss();
-    CompletableFuture<Void> added =
-        replica.report(
-            new PeerMessage.Ready(work, task.round(), loss.sum(), loss.weight(), computed.crc()),
-            borrowed.get());
-    borrowed = Optional.empty();
-    early = link.pollAfter(work);
-    return added;
   }
 
   /** Tells the master that this worker is alive until the turn ends; learns of obsolete work. */
@@ -342,7 +211,7 @@ final class WorkerLane<B> {
         });
   }
 
-  private boolean isCurrent(Work work) {
+  final boolean isCurrent(Work work) {
     return current.isPresent() && current.get().equals(work);
   }
 }

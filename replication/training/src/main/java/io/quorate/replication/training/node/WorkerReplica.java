@@ -228,7 +228,7 @@ final class WorkerReplica {
     if (own.parts.isEmpty()) {
       own.exchange.stop(new RefusedException("no gradient is known to count"));
     } else if (own == sums) {
-      link.sender().meet(roster);
+      link.sender().meet(roster.members());
       own.wantsTotal = commitJoins != own.joins || link.slots() == neededSlots;
       own.exchange.begin(roster, own.parts, own.parts.values().iterator().next(), own.wantsTotal);
     }

@@ -7,6 +7,7 @@ import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.SimulatedJob;
 import io.quorate.replication.training.TrainingOptions;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -29,7 +30,8 @@ class BufferLimitTest {
             MasterSettings.Saves.NEVER,
             results * resultBytes,
             true,
-            ShardSumTree.of(options, true));
+            ShardSumTree.of(options, true),
+            Optional.empty());
     CoreRig rig = new CoreRig(1, options, state, optimizer, new MasterCore(settings, state, 0));
     List<NodeId> workers = List.of(NodeId.of("a"), NodeId.of("b"));
     workers.forEach(rig::join);

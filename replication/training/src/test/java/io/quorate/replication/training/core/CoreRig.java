@@ -42,11 +42,12 @@ final class CoreRig {
         term,
         options,
         SimulatedJob.STEPS,
-        options.limits().checkpointEvery(),
+        CheckpointSchedule.steps(options),
         MasterSettings.Saves.NEVER,
         Long.MAX_VALUE,
         false,
-        ShardSumTree.of(options, true));
+        ShardSumTree.of(options, true),
+        Optional.empty());
   }
 
   CoreRig(

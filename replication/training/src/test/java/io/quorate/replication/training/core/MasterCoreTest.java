@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -357,7 +358,8 @@ class MasterCoreTest {
     MasterSettings settings =
         new MasterSettings(
             1, PLAIN, 100, 10, MasterSettings.Saves.ANY_STEP, 1 << 20, true,
-            ShardSumTree.of(PLAIN, true));
+            ShardSumTree.of(PLAIN, true),
+            Optional.empty());
     MasterCore core = new MasterCore(settings, CoreRig.of(PLAIN).begin(), 0);
     core.step(
         new MasterCore.Asked(

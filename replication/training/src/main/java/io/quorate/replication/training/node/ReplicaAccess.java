@@ -1,0 +1,325 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.replication.training.BrokenReplicaException;
+import io.quorate.replication.training.Replica;
+import io.quorate.replication.training.ReplicaVector;
+import io.quorate.replication.training.TrainingException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes all calls of a {@link Replica} off the event loop, and owns its vectors and buckets. A
+ * replica may be native code, so nothing is freed while a call uses it, and {@link #close} waits
+ * for the last call. Thread-safe; futures complete on the loop.
+ */
+final class ReplicaAccess {
+  private static final Logger log = LoggerFactory.getLogger(ReplicaAccess.class);
+
+  /** The floats of the largest bucket, which has 4 MiB. */
+  private static final int MAX_BUCKET_LENGTH = 1 << 20;
+
+  /** The threads that read and write buckets. */
+  private static final int BUCKET_THREADS = 8;
+
+  private final Environment environment;
+  private final Scope scope;
+  private final Replica<?> replica;
+  private final long size;
+  private final Executor thread;
+  private final List<Executor> bucketThreads;
+  private final CompletableFuture<Throwable> broken = new CompletableFuture<>();
+  private final CompletableFuture<Void> released = new CompletableFuture<>();
+  private final AtomicInteger turn = new AtomicInteger();
+  private final Arena arena = Arena.ofShared();
+
+  // The remaining fields are guarded by this object.
+  private final Set<Vector> vectors = new LinkedHashSet<>();
+  private final Deque<MemorySegment> spareBuckets = new ArrayDeque<>();
+
+  /** The running calls, the vectors that are not freed, the lent buckets, and 1 until the close. */
+  private int uses = 1;
+
+  private boolean closed;
+
+  ReplicaAccess(Environment environment, Scope scope, String job, Replica<?> replica) {
+    this.environment = environment;
+    this.scope = scope;
+    this.replica = replica;
+    this.size = replica.layout().size();
+    this.thread = environment.blockingExecutor("training-replica-" + job);
+    this.bucketThreads =
+        IntStream.range(0, BUCKET_THREADS)
+            .mapToObj(i -> environment.blockingExecutor("training-bucket" + i + "-" + job))
+            .toList();
+  }
+
+  /** The length of each vector. */
+  long size() {
+    return size;
+  }
+
+  /** The floats that fit into a bucket. */
+  int bucketLength() {
+    return (int) Math.min(size, MAX_BUCKET_LENGTH);
+  }
+
+  /** Completes with the failure after which the replica's state is unusable. */
+  CompletableFuture<Throwable> broken() {
+    return broken;
+  }
+
+  /** Runs {@code work} after the earlier calls of this method and of {@link #change}. */
+  <T> CompletableFuture<T> inTurn(Callable<T> work) {
+    return on(thread, work);
+  }
+
+  /** As {@link #inTurn}, for work after whose failure the state or a sum is unknown. */
+  CompletableFuture<Void> change(Consumer<Replica<?>> work) {
+    return inTurn(() -> {
+      try {
+        work.accept(replica);
+        return null;
+      } catch (RuntimeException | OutOfMemoryError | LinkageError | AssertionError e) {
+        noteBroken(e);
+        throw e;
+      }
+    });
+  }
+
+  /** Runs work on vectors and buckets beside other calls. */
+  CompletableFuture<Void> beside(Runnable work) {
+    return on(nextThread(), Executors.callable(work, null));
+  }
+
+  private Executor nextThread() {
+    return bucketThreads.get(Math.floorMod(turn.getAndIncrement(), BUCKET_THREADS));
+  }
+
+  <T> CompletableFuture<T> on(Executor executor, Callable<T> work) {
+    return scope.blocking(executor, () -> here(work::call));
+  }
+
+  interface Call<T, E extends Exception> {
+    T call() throws E;
+  }
+
+  /** Runs {@code work} on this thread, unless the replica is broken or no longer in use. */
+  <T, E extends Exception> T here(Call<T, E> work) throws E {
+    enter();
+    try {
+      return work.call();
+    } catch (BrokenReplicaException e) {
+      noteBroken(e);
+      throw e;
+    } finally {
+      leave();
+    }
+  }
+
+  private void noteBroken(Throwable cause) {
+    synchronized (this) {
+      if (closed) {
+        return;
+      }
+    }
+    // Other messages than that of a broken replica may quote data, and reports would show them.
+    broken.complete(
+        cause instanceof BrokenReplicaException || cause instanceof TrainingException
+            ? cause
+            : new BrokenReplicaException(
+                "a call failed with " + cause.getClass().getName() + ", see the job's log", cause));
+  }
+
+  private synchronized void enter() {
+    if (closed || broken.isDone()) {
+      throw new RefusedException(closed ? "the job has ended" : "the replica is broken");
+    }
+    uses++;
+  }
+
+  private void leave() {
+    synchronized (this) {
+      if (--uses > 0) {
+        return;
+      }
+    }
+    offLoop(() -> {
+      try {
+        arena.close();
+      } finally {
+        scope.finish(() -> released.complete(null));
+      }
+    });
+  }
+
+  private void offLoop(Runnable work) {
+    if (!environment.inEventLoop()) {
+      work.run();
+      return;
+    }
+    try {
+      nextThread().execute(work);
+    } catch (RejectedExecutionException closing) {
+      work.run();
+    }
+  }
+
+  /** Copies the present state, as it is after the earlier calls. */
+  CompletableFuture<List<Vector>> snapshot(int slots) {
+    return inTurn(() -> replica.snapshot(slots).stream().map(this::hold).toList());
+  }
+
+  CompletableFuture<Vector> newVector() {
+    return on(nextThread(), () -> hold(replica.newVector()));
+  }
+
+  /** Takes over a vector, within a call that this class runs. */
+  Vector hold(ReplicaVector values) {
+    Vector vector = new Vector(Objects.requireNonNull(values, "the replica returned no vector"));
+    boolean isLate;
+    synchronized (this) {
+      uses++;
+      vectors.add(vector);
+      isLate = closed;
+    }
+    if (isLate) {
+      vector.close();
+    } else if (values.size() != size) {
+      long found = values.size();
+      vector.close();
+      throw new TrainingException(
+          "the replica returned a vector of " + found + " values, but its layout has " + size);
+    }
+    return vector;
+  }
+
+  /** Lends a bucket of {@link #bucketLength} floats, which the caller must give back. */
+  CompletableFuture<MemorySegment> takeBucket() {
+    return spareBucket()
+        .map(CompletableFuture::completedFuture)
+        .orElseGet(() -> on(nextThread(), this::takeBucketHere));
+  }
+
+  /** As {@link #takeBucket}, within a call that this class runs. */
+  MemorySegment takeBucketHere() {
+    Optional<MemorySegment> spare = spareBucket();
+    if (spare.isPresent()) {
+      return spare.get();
+    }
+    MemorySegment bucket = replica.allocateBucket((long) Float.BYTES * bucketLength(), arena);
+    synchronized (this) {
+      uses++;
+    }
+    return bucket;
+  }
+
+  private synchronized Optional<MemorySegment> spareBucket() {
+    if (closed || spareBuckets.isEmpty()) {
+      return Optional.empty();
+    }
+    uses++;
+    return Optional.of(spareBuckets.pop());
+  }
+
+  void giveBack(MemorySegment bucket) {
+    synchronized (this) {
+      spareBuckets.push(bucket);
+    }
+    leave();
+  }
+
+  /** Refuses further calls, and completes once all vectors and buckets are freed. */
+  CompletableFuture<Void> close() {
+    List<Vector> open;
+    synchronized (this) {
+      if (closed) {
+        return released;
+      }
+      closed = true;
+      open = List.copyOf(vectors);
+    }
+    open.forEach(Vector::close);
+    leave();
+    return released;
+  }
+
+  /** A vector that may be closed at any time. It is freed after its last use. */
+  final class Vector {
+    private final ReplicaVector values;
+
+    /** The running uses, and 1 until the close. Guarded by the enclosing object. */
+    private int users = 1;
+
+    private Vector(ReplicaVector values) {
+      this.values = values;
+    }
+
+    /**
+     * Runs {@code work}, within a call that the enclosing object runs.
+     *
+     * @throws RefusedException if this vector is closed
+     */
+    void use(Consumer<ReplicaVector> work) {
+      synchronized (ReplicaAccess.this) {
+        if (!vectors.contains(this)) {
+          throw new RefusedException("the vector is no longer needed");
+        }
+        users++;
+      }
+      try {
+        work.accept(values);
+      } finally {
+        release();
+      }
+    }
+
+    void close() {
+      synchronized (ReplicaAccess.this) {
+        if (!vectors.remove(this)) {
+          return;
+        }
+      }
+      release();
+    }
+
+    private void release() {
+      synchronized (ReplicaAccess.this) {
+        if (--users > 0) {
+          return;
+        }
+      }
+      offLoop(this::free);
+    }
+
+    private void free() {
+      try {
+        values.close();
+      } catch (RuntimeException e) {
+        log.debug("vector of a replica not freed", e);
+        noteBroken(e);
+      } finally {
+        leave();
+      }
+    }
+  }
+}

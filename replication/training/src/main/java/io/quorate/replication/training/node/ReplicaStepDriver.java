@@ -1,0 +1,315 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.TrainingReport;
+import io.quorate.replication.training.core.ByteArraySlice;
+import io.quorate.replication.training.core.CheckpointSchedule;
+import io.quorate.replication.training.core.MasterCore;
+import io.quorate.replication.training.core.MasterSettings;
+import io.quorate.replication.training.core.OptimizerTuning;
+import io.quorate.replication.training.core.PeerMessage;
+import io.quorate.replication.training.core.ReplicaMessage;
+import io.quorate.replication.training.core.ReplicaStamp;
+import io.quorate.replication.training.core.TrainingMessage;
+import io.quorate.replication.training.core.TrainingState;
+import io.quorate.replication.training.optimizer.OptimizerCodec;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.random.RandomGenerator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Performs a master's effects in a job of replicas: sends rosters and commits, and takes every
+ * vector that the master needs from its own node's replica. Owned by the master's event loop.
+ */
+final class ReplicaStepDriver {
+  private static final Logger log = LoggerFactory.getLogger(ReplicaStepDriver.class);
+
+  /** The encoded optimizer of one step. */
+  private record Settings(long step, OptimizerTuning tuning, CompletableFuture<byte[]> bytes) {}
+
+  private final Scope scope;
+  private final NodeId self;
+  private final RandomGenerator random;
+  private final MasterPlan plan;
+  private final ReplicaSession session;
+  private final StateSaver saver;
+  private final ReplicaModelReader models;
+  private final Executor thread;
+  private final LongSupplier clock;
+  private final Consumer<MasterCore.Input> core;
+  private TrainingRequestSender sender;
+  private CheckpointSchedule schedule;
+  private long saveBeganNanos;
+
+  /** True if a step was committed since the last save began. */
+  private boolean hasNewStep;
+
+  /** True if the next commit compares the replicas. */
+  private boolean compares;
+
+  /** True while the snapshot of a comparison is read, so that no second one is taken. */
+  private boolean isComparing;
+
+  /** The settings of the present step, or of the next one, which are computed ahead. */
+  private Optional<Settings> settings = Optional.empty();
+
+  private CompletableFuture<TrainingReport> result;
+  private boolean closed;
+
+  ReplicaStepDriver(
+      Scope scope,
+      Environment environment,
+      MasterPlan plan,
+      StateSaver saver,
+      ReplicaModelReader models,
+      LongSupplier clock,
+      Consumer<MasterCore.Input> core) {
+    this.scope = scope;
+    this.self = environment.self();
+    this.random = environment.random("training rounds of term " + plan.term());
+    this.plan = plan;
+    this.session = plan.session().orElseThrow();
+    this.saver = saver;
+    this.models = models;
+    this.thread = environment.blockingExecutor("training-reduce-" + plan.options().job());
+    this.clock = clock;
+    this.core = core;
+  }
+
+  /** Gives the replica the newest saved {@code state}, unless its own is at least as new. */
+  CompletableFuture<MasterSettings.Replicas> load(TrainingState state) {
+    long number = 1 + (random.nextLong() >>> 2);
+    int parameters = Math.toIntExact(session.access().size());
+    ReplicaStamp saved = new ReplicaStamp(session.attempt(), state.step(), number, state.tuning());
+    ReplicaStamp live = session.leaveMaster();
+    if (live.mayReplace(saved) && live.step() <= plan.run().steps()) {
+      return CompletableFuture.completedFuture(
+          new MasterSettings.Replicas(self, parameters, live, false, number + 1));
+    }
+    return FutureCombinators.begun(() -> restore(saved))
+        .thenApply(done -> new MasterSettings.Replicas(self, parameters, saved, true, number + 1));
+  }
+
+  private CompletableFuture<Void> restore(ReplicaStamp stamp) {
+    Optional<CheckpointInfo> origin = saver.origin();
+    ReplicaAccess access = session.access();
+    return session.restore(
+        stamp,
+        origin
+            .map(info -> StateShardCodec.usableVectors(info, plan.optimizer(), access.size()))
+            .orElse(0),
+        (index, vector) ->
+            plan.checkpoints()
+                .orElseThrow()
+                .read(
+                    origin.orElseThrow(),
+                    StateShardCodec.nameOf(index),
+                    new ReplicaVectorOutput(access, vector)));
+  }
+
+  void open(TrainingRequestSender opened) {
+    sender = opened;
+    schedule = new CheckpointSchedule(clock.getAsLong());
+  }
+
+  /** Requests a checkpoint if its time has come. */
+  void tick() {
+    if (plan.options().limits().checkpointEvery() == 0
+        && hasNewStep
+        && !saver.isBusy()
+        && schedule.isDue(clock.getAsLong())) {
+      hasNewStep = false;
+      core.accept(new MasterCore.Checkpoint(1));
+    }
+  }
+
+  /** A save has ended. */
+  void saved() {
+    schedule.saved(saveBeganNanos, clock.getAsLong());
+    saveBeganNanos = clock.getAsLong();
+  }
+
+  /** Performs {@code effect} if it needs the replicas, and returns whether it does. */
+  boolean perform(MasterCore.Effect effect) {
+    switch (effect) {
+      case MasterCore.GatherReplicas(ReplicaMessage.HolderRoster roster) -> gather(roster);
+      case MasterCore.CommitRound commit -> commit(commit);
+      case MasterCore.CopyState copy -> copy(copy);
+      case MasterCore.Modelled model -> models.show(model.steps());
+      case MasterCore.Save save -> save(save);
+      default -> {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private void save(MasterCore.Save save) {
+    saveBeganNanos = saver.isBusy() ? saveBeganNanos : clock.getAsLong();
+    hasNewStep = false;
+    compares = true;
+    saver.save(save, session.snapshot(true));
+    if (plan.modelEvery() == 0) {
+      models.show(save.step());
+    }
+  }
+
+  /** A schedule is the user's code, so it runs on a thread. */
+  private CompletableFuture<byte[]> settings(long step, OptimizerTuning tuning) {
+    if (settings.filter(own -> own.step == step && own.tuning.equals(tuning)).isEmpty()) {
+      Callable<byte[]> encode =
+          () -> {
+            byte[] bytes = OptimizerCodec.encode(tuning.applyTo(plan.optimizer()), step);
+            if (bytes.length == 0) {
+              throw new TrainingException("a job of replicas needs a built-in optimizer");
+            }
+            return bytes;
+          };
+      settings = Optional.of(new Settings(step, tuning, scope.blocking(thread, encode)));
+    }
+    return settings.get().bytes;
+  }
+
+  private void gather(ReplicaMessage.HolderRoster roster) {
+    long number = roster.round().number();
+    sender.meet(roster.members());
+    byte[] message = roster.encode();
+    // The round cannot be committed without the answer of this node, which waits for the settings.
+    CompletableFuture<Boolean> hasSettings =
+        settings(roster.round().step(), roster.next().tuning())
+            .handle((bytes, failure) -> {
+              if (failure != null) {
+                String reason = FailureInspector.text(FailureInspector.cause(failure));
+                core.accept(new MasterCore.ReduceFailed(number, reason));
+              }
+              return failure == null;
+            });
+    for (PeerMessage.Member member : roster.members()) {
+      NodeId id = member.id();
+      order(id, message)
+          .thenAcceptBoth(
+              id.equals(self) ? hasSettings : CompletableFuture.completedFuture(true),
+              (blame, counts) -> {
+                if (counts) {
+                  core.accept(new MasterCore.RosterAnswered(number, id, blame, clock.getAsLong()));
+                }
+              });
+    }
+  }
+
+  /** Sends an order, and returns the culprit if it has failed. */
+  private CompletableFuture<Optional<ReplicaMessage.Blame>> order(NodeId worker, byte[] message) {
+    return sender
+        .askPatiently(worker, message)
+        .handle((answer, failure) -> {
+          if (answer instanceof TrainingMessage.Taken) {
+            return Optional.empty();
+          }
+          String reason =
+              failure == null
+                  ? "it answered " + answer
+                  : FailureInspector.reason(FailureInspector.cause(failure));
+          return Optional.of(
+              answer instanceof ReplicaMessage.Blame own
+                  ? own
+                  : new ReplicaMessage.Blame(worker, reason));
+        });
+  }
+
+  private void copy(MasterCore.CopyState copy) {
+    sender.meet(copy.receiver());
+    order(copy.receiver().id(), copy.order().encode())
+        .thenAccept(blame ->
+            core.accept(
+                new MasterCore.StateCopied(
+                    copy, blame.map(ReplicaMessage.Blame::reason), clock.getAsLong())));
+  }
+
+  private void commit(MasterCore.CommitRound order) {
+    Settings present = settings.orElseThrow();
+    PeerMessage.Commit commit =
+        new PeerMessage.Commit(
+            order.round(),
+            order.weight(),
+            plan.optimizer().slots(),
+            compares && order.members().size() > 1 && !isComparing ? 1 : 0,
+            ByteArraySlice.of(present.bytes.resultNow()));
+    compares = false;
+    hasNewStep = true;
+    CompletableFuture<Integer> own = session.commit(commit);
+    if (commit.checksum() != 0) {
+      isComparing = true;
+      own.whenComplete((checksum, failure) -> isComparing = false);
+    }
+    for (NodeId member : order.members()) {
+      if (!member.equals(self)) {
+        sender
+            .askPatiently(member, commit.encode())
+            .whenComplete((answer, failure) -> confirmed(member, commit, answer, own));
+      }
+    }
+    if (present.step + 1 < plan.run().steps()) {
+      settings(present.step + 1, present.tuning);
+    }
+  }
+
+  /** Handles the {@code answer} to a commit, which is null if there was none. */
+  private void confirmed(
+      NodeId member,
+      PeerMessage.Commit commit,
+      TrainingMessage answer,
+      CompletableFuture<Integer> ownChecksum) {
+    if (!(answer instanceof ReplicaMessage.Applied(int checksum))) {
+      log.debug("commit not confirmed worker={} answer={}", member, answer);
+      core.accept(new MasterCore.Outdated(member, clock.getAsLong()));
+      return;
+    }
+    ownChecksum.thenAccept(own -> {
+      if (own != 0 && checksum != 0 && own != checksum && !closed) {
+        log.warn(
+            "replica differs from the master's and is replaced; check both machines job={}"
+                + " worker={} step={}",
+            plan.options().job(),
+            member,
+            commit.round().step());
+        core.accept(new MasterCore.Outdated(member, clock.getAsLong()));
+      }
+    });
+  }
+
+  /** Begins to read the last state. */
+  void complete(long steps) {
+    hasNewStep = false;
+    ReplicaSnapshot last = session.snapshot(true);
+    result =
+        last.parameters(session.reader())
+            .thenCombine(
+                last.digest(session.reader()),
+                (parameters, digest) ->
+                    new TrainingReport(steps, parameters, digest, Optional.empty()))
+            .whenComplete((report, failure) -> last.release());
+  }
+
+  /** The report of a job that is {@linkplain #complete complete}, after its last model. */
+  CompletableFuture<TrainingReport> report(Optional<String> unsaved) {
+    return result.thenCombine(
+        models.idle(),
+        (own, shown) -> new TrainingReport(own.steps(), own.parameters(), own.digest(), unsaved));
+  }
+
+  void close() {
+    closed = true;
+  }
+}
