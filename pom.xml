@@ -501,6 +501,7 @@
         <module>resilience/adapters/geodns</module>
         <module>resilience/adapters/redis</module>
         <module>resilience/adapters/onnx</module>
+        <module>resilience/adapters/torch</module>
         <module>resilience/adapters/inference</module>
         <module>resilience/adapters/grpc</module>
         <module>resilience/adapters/serve</module>

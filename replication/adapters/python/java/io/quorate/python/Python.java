@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.abort;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -49,6 +50,11 @@ public final class Python {
     List<String> lines = output(process);
     assertThat(process.waitFor()).as("%s:%n%s", script, String.join("\n", lines)).isZero();
     return lines;
+  }
+
+  /** The folder of this Python's environment. */
+  public static Path environment() throws IOException {
+    return Path.of(output(start(Stream.of("-c", "import sys; print(sys.prefix)"))).getLast());
   }
 
   private static Process start(Stream<Object> arguments) throws IOException {
