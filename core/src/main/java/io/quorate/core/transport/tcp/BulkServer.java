@@ -122,20 +122,22 @@ final class BulkServer extends BulkConnection {
 
     @Override
     public CompletableFuture<Void> respond(MemorySegment buffer) {
-      return answer(
-          isProtected ? BulkFrame.UNCHECKED_ANSWER : BulkFrame.ANSWER, buffer.asByteBuffer());
+      CompletableFuture<Void> released = new CompletableFuture<>();
+      int kind = isProtected ? BulkFrame.UNCHECKED_ANSWER : BulkFrame.ANSWER;
+      answer(kind, buffer.asByteBuffer(), () -> released.complete(null));
+      return released;
     }
 
     @Override
     public void respond(byte[] bytes) {
-      answer(BulkFrame.ANSWER, ByteBuffer.wrap(bytes));
+      answer(BulkFrame.ANSWER, ByteBuffer.wrap(bytes), () -> {});
     }
 
     @Override
     public void refuse(String reason) {
       byte[] text = reason.getBytes(StandardCharsets.UTF_8);
       int length = Math.min(text.length, BulkTransport.MAX_REQUEST_BYTES);
-      answer(BulkFrame.REFUSAL, ByteBuffer.wrap(text, 0, length));
+      answer(BulkFrame.REFUSAL, ByteBuffer.wrap(text, 0, length), () -> {});
     }
 
     @Override
@@ -143,23 +145,21 @@ final class BulkServer extends BulkConnection {
       refuse(reason);
     }
 
-    private CompletableFuture<Void> answer(int kind, ByteBuffer content) {
-      CompletableFuture<Void> released = new CompletableFuture<>();
+    private void answer(int kind, ByteBuffer content, Runnable released) {
       try {
         if (answered.compareAndSet(false, true)) {
           context().executor().execute(() -> send(kind, content, released));
-          return released;
+          return;
         }
       } catch (RejectedExecutionException e) {
         NettyLoops.log.debug("event loop of a bulk connection has closed", e);
       }
-      released.complete(null);
-      return released;
+      released.run();
     }
 
-    private void send(int kind, ByteBuffer content, CompletableFuture<Void> released) {
+    private void send(int kind, ByteBuffer content, Runnable released) {
       if (isClosed()) {
-        released.complete(null);
+        released.run();
         return;
       }
       // A peer that has stopped reading must not keep the buffer.
@@ -169,7 +169,7 @@ final class BulkServer extends BulkConnection {
           .addListener(written -> {
             open--;
             timer.cancel(false);
-            released.complete(null);
+            released.run();
           });
     }
   }

@@ -91,7 +91,7 @@ final class JobRoleRunner {
     this.factory = factory;
     this.attempt = attempt;
     this.session = factory.session(attempt.number);
-    session.ifPresent(own -> own.broken().thenAccept(broken::complete));
+    session.ifPresent(own -> FutureCombinators.pipe(own.broken(), broken));
     this.election =
         mayLead
             ? Optional.of(factory.election(cluster, JobTableRegistry.electionOf(attempt.job)))

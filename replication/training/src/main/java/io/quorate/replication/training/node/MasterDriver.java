@@ -556,7 +556,6 @@ public final class MasterDriver {
   private void stop(Throwable reason) {
     stopped = true;
     saver.close();
-    replicas.ifPresent(ReplicaStepDriver::close);
     reductionDriver.close();
     loop.close();
     if (completed.isPresent() && !reported) {

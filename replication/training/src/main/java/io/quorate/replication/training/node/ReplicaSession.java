@@ -25,7 +25,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -69,7 +68,7 @@ public final class ReplicaSession {
   /** The term of the joined master; -1 for none. */
   private long term = -1;
 
-  /** Counts the joins and the restores, each of which makes an earlier restore obsolete. */
+  /** Counts the joins, commits and restores, each of which makes an earlier restore obsolete. */
   private long generation;
 
   private TrainingRequestSender sender;
@@ -212,28 +211,38 @@ public final class ReplicaSession {
   void serve(Request request, TrainingMessage message) {
     if (message instanceof ReplicaMessage.Pull pull && sender != null && transfer.fits(pull)) {
       pulled(request, pull);
-    } else if (!(message instanceof PeerMessage any) || term < 0 || any.term() != term) {
-      request.refuse("node " + self + " is not the master, nor has it joined that master");
-    } else if (message instanceof ReplicaMessage.HolderRoster roster) {
-      answer(request, () -> exchange(roster).thenApply(done -> new TrainingMessage.Taken()));
-    } else if (message instanceof PeerMessage.Commit commit) {
-      answer(request, () -> commit(commit).thenApply(ReplicaMessage.Applied::new));
-    } else if (message instanceof ReplicaMessage.Restore order) {
-      answer(request, () -> copy(order).thenApply(done -> new TrainingMessage.Taken()));
+    } else if (message instanceof ReplicaMessage.HolderRoster
+        || message instanceof PeerMessage.Commit
+        || message instanceof ReplicaMessage.Restore) {
+      obey(message).whenComplete((answer, never) -> request.respond(answer.encode()));
     } else {
-      request.refuse("a replica does not take this message");
+      request.refuse("node " + self + " is not the master, nor does its replica serve that");
     }
   }
 
-  private void answer(Request request, Supplier<CompletableFuture<TrainingMessage>> work) {
-    FutureCombinators.begun(work)
+  /** Carries out an order of the master, and returns the answer, which may be a blame. */
+  CompletableFuture<TrainingMessage> obey(TrainingMessage order) {
+    return FutureCombinators.begun(() -> perform(order))
         .exceptionally(failure -> {
           Throwable cause = FailureInspector.cause(failure);
           return new ReplicaMessage.Blame(
               cause instanceof BucketTransfer.PeerException other ? other.peer() : self,
               Text.excerpt(FailureInspector.reason(cause), MAX_REASON));
-        })
-        .thenAccept(answer -> request.respond(answer.encode()));
+        });
+  }
+
+  private CompletableFuture<TrainingMessage> perform(TrainingMessage order) {
+    if (!(order instanceof PeerMessage any) || term < 0 || any.term() != term) {
+      throw new RefusedException("node " + self + " has not joined that master");
+    }
+    return switch (order) {
+      case ReplicaMessage.HolderRoster roster ->
+          exchange(roster).thenApply(done -> new TrainingMessage.Taken());
+      case PeerMessage.Commit commit -> commit(commit).thenApply(ReplicaMessage.Applied::new);
+      case ReplicaMessage.Restore restore ->
+          copy(restore).thenApply(done -> new TrainingMessage.Taken());
+      default -> throw new AssertionError("no order: " + order);
+    };
   }
 
   private CompletableFuture<Void> exchange(ReplicaMessage.HolderRoster roster) {
@@ -272,6 +281,7 @@ public final class ReplicaSession {
         commit.checksum() == 0 ? CompletableFuture.completedFuture(0) : checksum();
     ReplicaAccess.Vector total = round.get().takeTotal();
     applied = access.change(replica -> apply(replica, total, commit));
+    generation++;
     endRound();
     setStamp(next.get());
     return applied.thenCompose(done -> checksum);

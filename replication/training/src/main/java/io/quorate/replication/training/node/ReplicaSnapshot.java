@@ -15,6 +15,7 @@ import java.security.MessageDigest;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -54,7 +55,9 @@ final class ReplicaSnapshot {
 
   void release() {
     if (--readers == 0) {
-      vectors.thenAccept(all -> all.forEach(ReplicaAccess.Vector::close));
+      // A snapshot that has failed has no vectors.
+      vectors.whenComplete((all, failure) ->
+          Optional.ofNullable(all).orElse(List.of()).forEach(ReplicaAccess.Vector::close));
     }
   }
 

@@ -53,7 +53,7 @@ final class ReplicaStepDriver {
   private CheckpointSchedule schedule;
   private long saveBeganNanos;
 
-  /** True if a step was committed since the last save began. */
+  /** True if the state has changed since the last save began. */
   private boolean hasNewStep;
 
   /** True if the next commit compares the replicas. */
@@ -66,7 +66,6 @@ final class ReplicaStepDriver {
   private Optional<Settings> settings = Optional.empty();
 
   private CompletableFuture<TrainingReport> result;
-  private boolean closed;
 
   ReplicaStepDriver(
       Scope scope,
@@ -95,6 +94,7 @@ final class ReplicaStepDriver {
     ReplicaStamp saved = new ReplicaStamp(session.attempt(), state.step(), number, state.tuning());
     ReplicaStamp live = session.leaveMaster();
     if (live.mayReplace(saved) && live.step() <= plan.run().steps()) {
+      hasNewStep = true;
       return CompletableFuture.completedFuture(
           new MasterSettings.Replicas(self, parameters, live, false, number + 1));
     }
@@ -166,8 +166,8 @@ final class ReplicaStepDriver {
     }
   }
 
-  /** A schedule is the user's code, so it runs on a thread. */
-  private CompletableFuture<byte[]> settings(long step, OptimizerTuning tuning) {
+  /** Computes the settings unless they are known. A schedule is user code, so it needs a thread. */
+  private void prepareSettings(long step, OptimizerTuning tuning) {
     if (settings.filter(own -> own.step == step && own.tuning.equals(tuning)).isEmpty()) {
       Callable<byte[]> encode =
           () -> {
@@ -179,59 +179,49 @@ final class ReplicaStepDriver {
           };
       settings = Optional.of(new Settings(step, tuning, scope.blocking(thread, encode)));
     }
-    return settings.get().bytes;
   }
 
   private void gather(ReplicaMessage.HolderRoster roster) {
     long number = roster.round().number();
     sender.meet(roster.members());
-    byte[] message = roster.encode();
-    // The round cannot be committed without the answer of this node, which waits for the settings.
-    CompletableFuture<Boolean> hasSettings =
-        settings(roster.round().step(), roster.next().tuning())
-            .handle((bytes, failure) -> {
-              if (failure != null) {
-                String reason = FailureInspector.text(FailureInspector.cause(failure));
-                core.accept(new MasterCore.ReduceFailed(number, reason));
-              }
-              return failure == null;
-            });
+    prepareSettings(roster.round().step(), roster.next().tuning());
+    CompletableFuture<byte[]> own = settings.orElseThrow().bytes;
     for (PeerMessage.Member member : roster.members()) {
       NodeId id = member.id();
-      order(id, message)
-          .thenAcceptBoth(
-              id.equals(self) ? hasSettings : CompletableFuture.completedFuture(true),
-              (blame, counts) -> {
-                if (counts) {
-                  core.accept(new MasterCore.RosterAnswered(number, id, blame, clock.getAsLong()));
-                }
-              });
+      // The round cannot be committed without the answer of this node, which awaits the settings.
+      (id.equals(self) ? own.thenCompose(known -> order(id, roster)) : order(id, roster))
+          .whenComplete((blame, failure) ->
+              core.accept(
+                  failure == null
+                      ? new MasterCore.RosterAnswered(number, id, blame, clock.getAsLong())
+                      : new MasterCore.ReduceFailed(
+                          number, FailureInspector.text(FailureInspector.cause(failure)))));
     }
   }
 
   /** Sends an order, and returns the culprit if it has failed. */
-  private CompletableFuture<Optional<ReplicaMessage.Blame>> order(NodeId worker, byte[] message) {
-    return sender
-        .askPatiently(worker, message)
+  private CompletableFuture<Optional<ReplicaMessage.Blame>> order(
+      NodeId worker, ReplicaMessage order) {
+    return (worker.equals(self) ? session.obey(order) : sender.askPatiently(worker, order.encode()))
         .handle((answer, failure) -> {
           if (answer instanceof TrainingMessage.Taken) {
             return Optional.empty();
           }
+          if (answer instanceof ReplicaMessage.Blame blame) {
+            return Optional.of(blame);
+          }
           String reason =
-              failure == null
-                  ? "it answered " + answer
-                  : FailureInspector.reason(FailureInspector.cause(failure));
-          return Optional.of(
-              answer instanceof ReplicaMessage.Blame own
-                  ? own
-                  : new ReplicaMessage.Blame(worker, reason));
+              failure == null ? "it answered " + answer : FailureInspector.reason(failure);
+          return Optional.of(new ReplicaMessage.Blame(worker, reason));
         });
   }
 
   private void copy(MasterCore.CopyState copy) {
+    NodeId receiver = copy.receiver().id();
+    hasNewStep |= receiver.equals(self);
     sender.meet(copy.receiver());
-    order(copy.receiver().id(), copy.order().encode())
-        .thenAccept(blame ->
+    order(receiver, copy.order())
+        .whenComplete((blame, never) ->
             core.accept(
                 new MasterCore.StateCopied(
                     copy, blame.map(ReplicaMessage.Blame::reason), clock.getAsLong())));
@@ -261,7 +251,7 @@ final class ReplicaStepDriver {
       }
     }
     if (present.step + 1 < plan.run().steps()) {
-      settings(present.step + 1, present.tuning);
+      prepareSettings(present.step + 1, present.tuning);
     }
   }
 
@@ -276,8 +266,8 @@ final class ReplicaStepDriver {
       core.accept(new MasterCore.Outdated(member, clock.getAsLong()));
       return;
     }
-    ownChecksum.thenAccept(own -> {
-      if (own != 0 && checksum != 0 && own != checksum && !closed) {
+    ownChecksum.whenComplete((own, failure) -> {
+      if (failure == null && own != 0 && checksum != 0 && own != checksum) {
         log.warn(
             "replica differs from the master's and is replaced; check both machines job={}"
                 + " worker={} step={}",
@@ -307,9 +297,5 @@ final class ReplicaStepDriver {
     return result.thenCombine(
         models.idle(),
         (own, shown) -> new TrainingReport(own.steps(), own.parameters(), own.digest(), unsaved));
-  }
-
-  void close() {
-    closed = true;
   }
 }

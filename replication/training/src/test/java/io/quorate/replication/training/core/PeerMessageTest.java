@@ -53,7 +53,31 @@ class PeerMessageTest {
         new TrainingMessage.Fetch(1, 2, 0, 4, 5, ByteOrder.LITTLE_ENDIAN),
         "1d" + TERM + "02000405");
     all.put(new PeerMessage.Data("a=1"), "1e03613d31");
+    putMessagesOfReplicas(all, round, new PeerMessage.Member(NodeId.of("a"), address));
     return all;
+  }
+
+  private static void putMessagesOfReplicas(
+      Map<TrainingMessage, String> all, PeerMessage.Round round, PeerMessage.Member member) {
+    ReplicaStamp stamp = new ReplicaStamp(3, 2, 6, new OptimizerTuning(2, 1));
+    String stampBytes = "0302064000000000000000" + TERM;
+    all.put(new ReplicaMessage.StateOffer(1, "h:9", stamp), "25" + TERM + "03683a39" + stampBytes);
+    all.put(
+        new ReplicaMessage.Restore(1, stamp, member), "26" + TERM + stampBytes + "016103683a39");
+    all.put(
+        new ReplicaMessage.HolderRoster(round, List.of(member), List.of(0, 0), stamp),
+        "27" + TERM + "020601016103683a39020000" + stampBytes);
+    all.put(
+        new ReplicaMessage.Pull(
+            new ReplicaMessage.Sum(round, new ShardSumTree.Subtree(2, 4)), 7, 8),
+        "28" + TERM + "020602040708");
+    all.put(
+        new ReplicaMessage.Pull(new ReplicaMessage.Total(round), 7, 8), "29" + TERM + "02060708");
+    all.put(
+        new ReplicaMessage.Pull(new ReplicaMessage.State(stamp, 1), 7, 8),
+        "2a" + stampBytes + "010708");
+    all.put(new ReplicaMessage.Blame(member.id(), "x"), "2b01610178");
+    all.put(new ReplicaMessage.Applied(7), "2c00000007");
   }
 
   @Test
@@ -79,7 +103,8 @@ class PeerMessageTest {
             assertThat(decoded).isEqualTo(message);
           }
         });
-    for (Class<?> family : List.of(PeerMessage.class, PeerMessage.OfRound.class)) {
+    for (Class<?> family :
+        List.of(PeerMessage.class, PeerMessage.OfRound.class, ReplicaMessage.class)) {
       for (Class<?> kind : family.getPermittedSubclasses()) {
         assertThat(golden().keySet()).anyMatch(kind::isInstance);
       }
