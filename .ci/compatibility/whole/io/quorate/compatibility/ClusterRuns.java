@@ -93,6 +93,7 @@ final class ClusterRuns {
                 options,
                 TrainingMaster.builder(node.environment(), options, Optimizer.momentum(0.05, 0.9))
                     .initial(new float[PARAMETERS])
+                    .run(0)
                     .steps(STEPS)
                     .listener(this),
                 TrainingWorker.staged(node.environment(), options, table.gradients(this), this)

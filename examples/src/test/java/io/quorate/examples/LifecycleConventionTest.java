@@ -133,7 +133,7 @@ class LifecycleConventionTest {
             alone(TrainingMaster.class, node -> master(node).open()),
             alone(
                 TrainingJob.class,
-                node -> TrainingJob.open(cluster(node), JOB, master(node), workers(node))),
+                node -> TrainingJob.open(cluster(node), JOB, master(node).run(1), workers(node))),
             alone(
                 ModelServer.class,
                 node ->

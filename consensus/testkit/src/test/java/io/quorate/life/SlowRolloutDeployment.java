@@ -90,6 +90,7 @@ final class SlowRolloutDeployment extends Deployment<Cluster> {
         JOB,
         TrainingMaster.builder(node, JOB, Optimizer.sgd(rate))
             .initial(new float[1])
+            .run(0)
             .steps(steps)
             .acceptOtherSettings(),
         TrainingWorker.builder(node, JOB, gradient, new StepNumberBatches()).parameters(1));

@@ -64,7 +64,10 @@ final class TrainingWorkload {
     return TrainingJob.open(
             cluster,
             job,
-            TrainingMaster.builder(node, job, Optimizer.sgd(1)).initial(new float[1]).steps(steps),
+            TrainingMaster.builder(node, job, Optimizer.sgd(1))
+                .initial(new float[1])
+                .run(0)
+                .steps(steps),
             TrainingWorker.builder(node, job, gradients, batches).parameters(1))
         .ended();
   }

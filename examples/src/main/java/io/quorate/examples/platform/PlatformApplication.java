@@ -63,7 +63,7 @@ final class PlatformApplication {
   CompletableFuture<TrainingModel> train(
       TrainingOptions options, float[] initial, long steps, TrainingListener listener) {
     Environment node = cluster.environment();
-    MasterBuilder master = exam.master(node, options, initial, steps).listener(listener);
+    MasterBuilder master = exam.master(node, options, initial, steps).run(0).listener(listener);
     WorkerBuilder<?> worker = exam.worker(node, options, step -> {});
     job = Optional.of(TrainingJob.open(cluster, options, master, worker, term -> checkpoints));
     return job.get().model();

@@ -89,6 +89,7 @@ final class Training {
         cluster,
         options,
         exam.master(node, options, parameters, firstSteps)
+            .run(0)
             .lease(LEASE)
             .listener(faults.listenerOf(node.self())),
         exam.worker(node, options, step -> faults.beforeWork(node.self(), step)));

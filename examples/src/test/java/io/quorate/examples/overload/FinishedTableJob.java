@@ -83,6 +83,7 @@ final class FinishedTableJob {
               OPTIONS,
               TrainingMaster.builder(environment, OPTIONS, Optimizer.sgd(1))
                   .initial(new float[1])
+                  .run(0)
                   .steps(STEPS),
               TrainingWorker.staged(environment, OPTIONS, store.gradients(ROWS), BATCHES)
                   .parameters(1),

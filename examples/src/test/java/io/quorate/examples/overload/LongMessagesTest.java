@@ -101,6 +101,7 @@ class LongMessagesTest {
         options,
         TrainingMaster.builder(node, options, Optimizer.sgd(0.01))
             .initial(new float[parameters])
+            .run(0)
             .steps(12),
         TrainingWorker.builder(node, options, gradient, new ShardNumbers()).parameters(parameters));
   }

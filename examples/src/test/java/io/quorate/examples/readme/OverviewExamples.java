@@ -152,7 +152,7 @@ abstract class OverviewExamples {
       TrainingOptions options, GradientFunction<float[]> gradient, BatchSource<float[]> batches) {
     var master = TrainingMaster.builder(environment, options, Optimizer.momentum(0.1, 0.9));
     var worker = TrainingWorker.builder(environment, options, gradient, batches);
-    master.initial(new float[650]).steps(1_000);
+    master.initial(new float[650]).run(1).steps(1_000);
     TrainingJob.open(cluster, options, master, worker.parameters(650)).ready().join();
 
     CheckpointStore checkpoints = CheckpointStore.open(cluster, "ranker");

@@ -90,6 +90,7 @@ class ClusterTrainingTest {
   private static MasterBuilder master(Cluster cluster) {
     return TrainingMaster.builder(cluster.environment(), OPTIONS, Optimizer.sgd(1))
         .initial(new float[1])
+        .run(0)
         .steps(STEPS);
   }
 

@@ -136,6 +136,7 @@ class JobRecordTest {
       MasterBuilder master =
           TrainingMaster.builder(node, options, optimizer)
               .initial(new float[parameters])
+              .run(0)
               .steps(STEPS)
               .listener(listener);
       jobs.put(

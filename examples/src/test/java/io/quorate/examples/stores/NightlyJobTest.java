@@ -407,12 +407,13 @@ class NightlyJobTest {
   }
 
   @Test
-  void a_job_on_files_is_refused_without_a_run_number() {
+  void a_job_is_refused_without_a_run_number() {
     schedule = master -> master.epochs(10);
     start(1, "a b c");
 
     assertThatThrownBy(() -> publishedBy("a"))
-        .hasMessageContainingAll("job ranker reads files", "call run(1)", "run(0) continues");
+        .hasMessageContainingAll(
+            "job ranker needs a run number", "call run(1)", "run(0) continues");
   }
 
   @Test

@@ -231,7 +231,7 @@ class ReplicaJobTest {
   }
 
   @Test
-  void settings_that_need_the_masters_vectors_are_refused() {
+  void a_missing_run_number_and_settings_that_need_the_masters_vectors_are_refused() {
     try (var fleet = new Fleet<>(1, "a", cluster -> "nothing").ready()) {
       Opening open = new Opening(fleet.cluster("a"));
       TrainingOptions options = JOB.options();
@@ -243,6 +243,10 @@ class ReplicaJobTest {
           options,
           master -> TrainingMaster.builder(open.node(), options, new OwnOptimizer()).run(1),
           "optimizer must be built in, was mine");
+      open.refuses(
+          options,
+          master -> TrainingMaster.builder(open.node(), options, ReplicaFleet.ADAM),
+          "job net needs a run number");
       assertThatThrownBy(() -> open.worker(options).master(NodeId.of("a")).open())
           .hasMessageContaining("only in a TrainingJob");
     }

@@ -85,7 +85,7 @@ class SlowDeploymentTest {
           TrainingJob.open(
               fleet.on(name),
               OPTIONS,
-              run > 0 ? master.run(run) : master,
+              master.run(run),
               TrainingWorker.builder(node, OPTIONS, this::gradient, BATCHES).parameters(1)));
     }
   }

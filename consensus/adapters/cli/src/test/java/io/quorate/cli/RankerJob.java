@@ -85,6 +85,7 @@ final class RankerJob {
         OPTIONS,
         TrainingMaster.builder(environment, OPTIONS, Optimizer.sgd(1))
             .initial(new float[1])
+            .run(0)
             .steps(STEPS),
         TrainingWorker.staged(environment, OPTIONS, node.tables.gradients(new Model()), new Model())
             .parameters(1),

@@ -90,7 +90,7 @@ final class DdpNode implements RateSchedule, BatchSource<DdpNode.Batch> {
     TrainingJob.open(
             cluster,
             options,
-            TrainingMaster.builder(node, options, adamW).initial(model.initial(0)),
+            TrainingMaster.builder(node, options, adamW).initial(model.initial(0)).run(0),
             TrainingWorker.builder(node, options, model.gradient(), own).parameters(model.size()))
         .ended()
         .join();

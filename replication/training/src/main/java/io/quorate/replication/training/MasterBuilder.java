@@ -128,7 +128,7 @@ public final class MasterBuilder {
    * In a {@link TrainingJob}, a new run begins once two nodes have opened it. While an earlier run
    * is active, it needs a majority of that run's nodes, or all that are running.
    *
-   * <p>A {@link TrainingJob} on files needs a number, since a restart and a new night look alike.
+   * <p>A {@link TrainingJob} needs a number, since a restart and a new night look alike.
    *
    * @param number 0 is the run of a job that had no number so far
    * @throws IllegalArgumentException if {@code number} is negative
@@ -283,13 +283,13 @@ public final class MasterBuilder {
 
   /** Opens the masters and workers of a {@link TrainingJob}. */
   JobFactory jobFactory(WorkerBuilder<?> workers, LongFunction<CheckpointStore> stores) {
-    if (!isNumbered && workers.data().mayGrow()) {
+    if (!isNumbered) {
       throw new IllegalArgumentException(
           "job "
               + options.job()
-              + " reads files, so its master's builder needs a run number: call run(1) or"
-              + " run(day, 0), and raise it for each training on new data. run(0) continues a run"
-              + " that was stored without a number");
+              + " needs a run number: call run(1) or run(day, 0) on its master's builder, and raise"
+              + " it for each training on new data. run(0) continues a run that was stored without"
+              + " a number");
     }
     Optional<Replica<?>> replica = workers.replica();
     replica.ifPresent(this::check);

@@ -36,7 +36,7 @@ import java.util.function.Supplier;
  *     TrainingJob.open(
  *         cluster,
  *         options,
- *         TrainingMaster.builder(node, options, optimizer).initial(initial).steps(20_000),
+ *         TrainingMaster.builder(node, options, optimizer).initial(initial).run(1).steps(20_000),
  *         TrainingWorker.builder(node, options, gradients, batches).parameters(initial.length));
  * TrainingModel trained = job.model().join();
  * }</pre>
@@ -69,8 +69,8 @@ public final class TrainingJob implements Lifecycle {
    *
    * @param master is given its term and its checkpoints by the job; do not use it afterwards
    * @param worker is given the lookup of the master by the job; do not use it afterwards
-   * @throws IllegalArgumentException if the worker reads files, and the master has no {@linkplain
-   *     MasterBuilder#run(long) run number}
+   * @throws IllegalArgumentException if the master has no {@linkplain MasterBuilder#run(long) run
+   *     number}, or a setting does not suit the worker's {@link Replica}
    */
   public static TrainingJob open(
       ClusterNode cluster, TrainingOptions options, MasterBuilder master, WorkerBuilder<?> worker) {

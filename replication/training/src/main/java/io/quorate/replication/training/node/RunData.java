@@ -27,12 +27,6 @@ public record RunData<B>(BatchSource<B> batches, Workers<B> workers, Fitting fit
     Lifecycle open(BatchSource<B> batches, long run, WorkerDriver.Leader master);
   }
 
-  /** Returns whether a run keeps a state of the data, such as its files or its table's version. */
-  public boolean mayGrow() {
-    return !DataDescription.pinned(WorkerData.describe(batches)).isEmpty()
-        || !batches.listing().isEmpty();
-  }
-
   /** These batches as a run would record them. */
   RunInputs describe() {
     return new RunInputs(
