@@ -144,6 +144,7 @@ class DeterminismRulesTest {
               "resolves names, each on its own thread"),
           Map.entry(
               "io.quorate.core.transport.tcp.LocalAddressFinder", "tells this machine's addresses"),
+          Map.entry("io.quorate.core.transport.tcp.BulkServer", "tells loopback from the rest"),
           Map.entry("io.quorate.core.transport.tcp.Link", "compares the places of a peer"),
           Map.entry(
               "io.quorate.core.transport.tcp.SocketAddressConverter", "names the places of a peer"),
@@ -178,6 +179,7 @@ class DeterminismRulesTest {
   private static final Map<String, String> ORDER_FREE =
       Map.ofEntries(
           Map.entry("io.quorate.core.runtime.CallbackThreads", "counts"),
+          Map.entry("io.quorate.core.transport.tcp.BulkConnections", "closes all, on real sockets"),
           Map.entry("io.quorate.core.pubsub.bus.BusMeters", "adds numbers"),
           Map.entry("io.quorate.partitioning.Membership", "iterates linked maps only"),
           Map.entry(

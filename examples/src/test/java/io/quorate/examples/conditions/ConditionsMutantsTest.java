@@ -186,9 +186,9 @@ class ConditionsMutantsTest {
               Check.LATENCY,
               bug(
                   "a worker polls only after the answer to its result",
-                  "replication.training.node.WorkerLane",
-                  "-> early = link.pollAfter(work)",
-                  "-> early = Optional.empty()")),
+                  "replication.training.node.ArrayLane",
+                  "-> pollAfter(work)",
+                  "-> {}")),
           new Fault(
               "training far",
               Check.LATENCY,

@@ -92,7 +92,7 @@ final class BulkClient extends BulkConnection {
     if (!isOpen) {
       isOpen = true;
       closeWhenIdle(IDLE_SECONDS);
-      Map.copyOf(pending).forEach((id, asked) -> send(id, asked.fetch));
+      new LinkedHashMap<>(pending).forEach((id, asked) -> send(id, asked.fetch));
       return;
     }
     Pending asked = pending.remove(whole.id());

@@ -9,7 +9,7 @@ import java.io.Serial;
  *
  * @since 0.5.0
  */
-public final class BrokenReplicaException extends RuntimeException {
+public final class BrokenReplicaException extends IllegalStateException {
   @Serial private static final long serialVersionUID = 1;
 
   public BrokenReplicaException(String message, Throwable cause) {

@@ -1,5 +1,6 @@
 package io.quorate.replication.training;
 
+import io.quorate.replication.training.core.ArrayReplica;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.List;

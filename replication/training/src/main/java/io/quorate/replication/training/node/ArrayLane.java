@@ -156,7 +156,8 @@ final class ArrayLane<B> extends WorkerLane {
             // Cancelled work may throw anything.
             done.complete(Optional.empty());
           } else {
-            tellOfFailure(work, failure).thenRun(() -> done.complete(Optional.empty()));
+            tellOfFailure(work, failure)
+                .whenComplete((told, never) -> done.complete(Optional.empty()));
           }
         });
     return done;

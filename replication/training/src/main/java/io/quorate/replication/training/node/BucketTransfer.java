@@ -6,7 +6,6 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
-import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.bulk.BulkTransport;
 import io.quorate.replication.training.ReplicaVector.Precision;
@@ -79,7 +78,7 @@ final class BucketTransfer {
   private final Map<NodeId, Long> baseNanos = new TreeMap<>();
 
   private int length = MIN_LENGTH;
-  private PeerChannel channel;
+  private TrainingRequestSender sender;
 
   BucketTransfer(
       Environment environment, Scope scope, ReplicaAccess access, TrainingOptions options) {
@@ -91,8 +90,8 @@ final class BucketTransfer {
     this.timeout = options.limits().workerTimeout().plus(GRACE);
   }
 
-  void use(PeerChannel opened) {
-    channel = opened;
+  void use(TrainingRequestSender opened) {
+    sender = opened;
     baseNanos.clear();
   }
 
@@ -213,16 +212,16 @@ final class BucketTransfer {
   }
 
   private int maxMessageBytes() {
-    return Math.min(MAX_MESSAGE_BYTES, channel.maxPayloadBytes());
+    return Math.min(MAX_MESSAGE_BYTES, sender.channel().maxPayloadBytes());
   }
 
   private CompletableFuture<Integer> ask(NodeId peer, byte[] request, MemorySegment bucket) {
-    PeerChannel own = channel;
-    return own.requestAdmitted(peer, request, timeout)
+    return sender
+        .askForBytes(peer, request, timeout)
         .thenApply(answer -> {
           if (answer.length == bucket.byteSize()) {
             bucket.copyFrom(MemorySegment.ofArray(answer));
-            own.recycle(answer);
+            sender.channel().recycle(answer);
           }
           return answer.length;
         });
@@ -266,7 +265,7 @@ final class BucketTransfer {
     if (request instanceof BulkTransport.BulkRequest direct) {
       return direct.respond(bucket);
     }
-    byte[] answer = channel.array((int) bucket.byteSize());
+    byte[] answer = sender.channel().array((int) bucket.byteSize());
     MemorySegment.ofArray(answer).copyFrom(bucket);
     request.respondAndRecycle(answer);
     return CompletableFuture.allOf();

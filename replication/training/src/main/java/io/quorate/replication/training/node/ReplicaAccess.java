@@ -19,8 +19,6 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -108,7 +106,14 @@ final class ReplicaAccess {
 
   /** Runs work on vectors and buckets beside other calls. */
   CompletableFuture<Void> beside(Runnable work) {
-    return on(nextThread(), Executors.callable(work, null));
+    return on(nextThread(), asCall(work));
+  }
+
+  private static Callable<Void> asCall(Runnable work) {
+    return () -> {
+      work.run();
+      return null;
+    };
   }
 
   private Executor nextThread() {
@@ -177,11 +182,16 @@ final class ReplicaAccess {
       work.run();
       return;
     }
-    try {
-      nextThread().execute(work);
-    } catch (RejectedExecutionException closing) {
-      work.run();
-    }
+    scope
+        .blocking(nextThread(), asCall(work))
+        .whenComplete((done, failure) -> {
+          if (failure instanceof RefusedException) {
+            // The environment is closing, and has no thread left.
+            work.run();
+          } else if (failure != null) {
+            log.warn("memory of a replica not freed", failure);
+          }
+        });
   }
 
   /** Copies the present state, as it is after the earlier calls. */

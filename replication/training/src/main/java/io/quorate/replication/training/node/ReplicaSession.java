@@ -132,7 +132,7 @@ public final class ReplicaSession {
   /** Follows the master of {@code newTerm}, and returns the stamp of the state. */
   ReplicaStamp join(long newTerm, TrainingRequestSender own) {
     sender = own;
-    transfer.use(own.channel());
+    transfer.use(own);
     leaveMaster();
     term = newTerm;
     return stamp;

@@ -15,8 +15,8 @@ import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.TrainingState;
-import java.util.Comparator;
-import java.util.IdentityHashMap;
+import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -88,7 +88,9 @@ final class StateSaver {
   private final Optional<ReplicaSession> session;
 
   /** The vectors of the states that may still be written. */
-  private final Map<MasterCore.Save, ReplicaSnapshot> snapshots = new IdentityHashMap<>();
+  private final List<Held> snapshots = new ArrayList<>();
+
+  private record Held(MasterCore.Save save, ReplicaSnapshot snapshot) {}
 
   /** A state that could not be saved in {@code attempts} attempts. */
   private record Unsaved(MasterCore.Save save, Throwable cause, int attempts) {
@@ -270,22 +272,28 @@ final class StateSaver {
             ? Stream.empty()
             : Stream.concat(waiting.stream(), unsaved.map(Unsaved::save).stream());
     List<MasterCore.Save> needed = Stream.concat(saving.stream(), later).toList();
-    snapshots.keySet().stream()
-        .filter(save -> needed.stream().noneMatch(other -> other == save))
-        .sorted(Comparator.comparingLong(MasterCore.Save::step))
-        .toList()
-        .forEach(save -> snapshots.remove(save).release());
+    for (Iterator<Held> all = snapshots.iterator(); all.hasNext(); ) {
+      Held held = all.next();
+      if (needed.stream().noneMatch(save -> save == held.save())) {
+        all.remove();
+        held.snapshot().release();
+      }
+    }
+  }
+
+  private Optional<ReplicaSnapshot> snapshotOf(MasterCore.Save save) {
+    return snapshots.stream().filter(held -> held.save() == save).map(Held::snapshot).findFirst();
   }
 
   /** Saves the present state, whose vectors are in {@code snapshot}, and releases the snapshot. */
   void save(MasterCore.Save save, ReplicaSnapshot snapshot) {
-    snapshots.put(save, snapshot);
+    snapshots.add(new Held(save, snapshot));
     save(save);
     releaseSnapshots();
   }
 
   void save(MasterCore.Save save) {
-    if (checkpoints.isEmpty() || closed || (session.isPresent() && !snapshots.containsKey(save))) {
+    if (checkpoints.isEmpty() || closed || (session.isPresent() && snapshotOf(save).isEmpty())) {
       return;
     }
     if (isBusy()) {
@@ -306,9 +314,9 @@ final class StateSaver {
       Map<String, ShardSource> shards =
           StateShardCodec.withRun(
               StateShardCodec.shards(save.state(), data), lineage(save.step()), order());
-      (session.isPresent()
-              ? snapshots.get(save).shards().thenAccept(shards::putAll)
-              : CompletableFuture.allOf())
+      snapshotOf(save)
+          .map(snapshot -> snapshot.shards().thenAccept(shards::putAll))
+          .orElseGet(CompletableFuture::allOf)
           .thenCompose(ready -> store.save(save.step(), marked, shards, SaveProgress.NONE))
           .thenCompose(info -> journal.saved(info).thenApply(recorded -> info))
           .whenCompleteAsync((saved, problem) -> saved(save, saved, problem, outcome), loop);

@@ -95,7 +95,12 @@ final class TrainingRequestSender {
 
   /** Sends a request of an exchange, whose progress the master judges as a whole. */
   CompletableFuture<TrainingMessage> askPatiently(NodeId to, byte[] message) {
-    return channel.requestAdmitted(to, message, stepTimeout).thenApply(TrainingMessage::decode);
+    return askForBytes(to, message, stepTimeout).thenApply(TrainingMessage::decode);
+  }
+
+  /** Sends a request of a transfer that limits its own requests in flight. */
+  CompletableFuture<byte[]> askForBytes(NodeId to, byte[] message, Duration timeout) {
+    return channel.requestAdmitted(to, message, timeout);
   }
 
   CompletableFuture<TrainingMessage> ask(NodeId to, byte[] message) {

@@ -1,11 +1,18 @@
-package io.quorate.replication.training;
+package io.quorate.replication.training.core;
 
+import io.quorate.replication.training.GradientCodec;
+import io.quorate.replication.training.GradientFunction;
+import io.quorate.replication.training.Loss;
+import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.ParameterLayout;
+import io.quorate.replication.training.Replica;
+import io.quorate.replication.training.ReplicaVector;
 import io.quorate.replication.training.ReplicaVector.Precision;
+import io.quorate.replication.training.StepContext;
+import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.codec.BFloat16Codec;
 import io.quorate.replication.training.codec.BucketKernels;
 import io.quorate.replication.training.codec.FloatVectorKernels;
-import io.quorate.replication.training.core.StepReducer;
-import io.quorate.replication.training.core.VectorBlockRunner;
 import io.quorate.replication.training.optimizer.ElementwiseOptimizer.Update;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
@@ -14,7 +21,7 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 
 /** A replica of a {@link GradientFunction} and the Java optimizers. */
-final class ArrayReplica<B> implements Replica<B> {
+public final class ArrayReplica<B> implements Replica<B> {
   private final ParameterLayout layout;
   private final float[] initial;
   private final GradientFunction<B> function;
@@ -22,7 +29,7 @@ final class ArrayReplica<B> implements Replica<B> {
   /** The parameters, and the slots that were needed so far. */
   private final List<float[]> state = new ArrayList<>();
 
-  ArrayReplica(ParameterLayout layout, float[] initial, GradientFunction<B> function) {
+  public ArrayReplica(ParameterLayout layout, float[] initial, GradientFunction<B> function) {
     this.layout = Objects.requireNonNull(layout, "layout");
     this.initial = Objects.requireNonNull(initial, "initial").clone();
     this.function = Objects.requireNonNull(function, "function");
