@@ -20,6 +20,7 @@ check_data() {
   width=3 each notices_loss \
     'eventual of the store eventual is not' \
     'raft/quorate-topics/run-* run-[0-9a-f]{16}' \
+    'replicated replicas has resumed at step 0' \
     'half-done resumed at step 0'
   [ "$SCALE" = small ] || write_and_read "$newest"
 }
@@ -103,6 +104,7 @@ read_case() { # read_case VERSION DIRECTORY PATIENCE
     # A store and topics on disk, open transactions, scheduled messages, a limit, daily jobs, the list of nodes.
     components-*) "${java[@]}" -Xmx384m io.quorate.compatibility.ComponentData "$2" check ;;
     # Every kind of store, unsettled deliveries, a model registry, a finished and a half-done training run.
+    # From 0.4.0 on, also dead letters, a split with outcomes, pinned checkpoints, and a half-done run with replicas.
     cluster-*) "${java[@]}" -Xmx384m io.quorate.compatibility.ClusterData "$2" check ;;
   esac >"$2-read.log" 2>&1
 }
@@ -131,7 +133,7 @@ notices_loss() { # notices_loss 'FILES COMPLAINT': all nodes of a whole cluster 
   local files complaint folder
   read -r files complaint <<<"$1"
   folder=$work/control-${files%%/*}
-  unpack b17df8a "$folder"
+  unpack 4d3c069 "$folder"
   rm -r "$folder"/cluster-killed/[abc]/$files
   ! read_case "$work" "$folder/cluster-killed" 30 || fail "control: nobody noticed the loss of $files"
   complained "$complaint" "$folder/cluster-killed-read.log"

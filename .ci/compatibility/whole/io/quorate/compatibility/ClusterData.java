@@ -5,6 +5,7 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.transport.InMemoryNetwork;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +18,9 @@ import java.util.List;
 public final class ClusterData {
   private static final String MEMBERS = "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3";
 
+  /** Marks a directory with dead letters, a split, pins and replicas; that of 0.3.0 has none. */
+  private static final String EXTENDED = "extended";
+
   private ClusterData() {}
 
   public static void main(String[] arguments) throws Exception {
@@ -28,6 +32,7 @@ public final class ClusterData {
     List<ClusterStores> stores = nodes.stream().map(ClusterStores::new).toList();
     ClusterModels models = new ClusterModels(nodes);
     ClusterRuns runs = new ClusterRuns(nodes);
+    ClusterPins pins = new ClusterPins(nodes);
     nodes.forEach(node -> Services.await(node.ready()));
     if (mode.equals("check")) {
       for (ClusterStores node : stores) {
@@ -36,14 +41,25 @@ public final class ClusterData {
       ClusterMessages.check(nodes.get(1).topics());
       models.check();
       runs.check();
+      if (Files.exists(directory.resolve(EXTENDED))) {
+        ClusterLetters.check(nodes.get(1).topics());
+        models.checkSplit();
+        pins.check();
+        ClusterReplicas.check(nodes);
+      }
     } else {
       stores.get(0).write();
       for (ClusterStores node : stores) {
         node.check();
       }
       models.write();
+      models.writeSplit();
+      pins.write();
+      ClusterLetters.write(nodes.getFirst().topics());
       ClusterMessages.write(nodes);
       runs.write();
+      ClusterReplicas.write(nodes);
+      Files.createFile(directory.resolve(EXTENDED));
       if (mode.equals("stopped")) {
         nodes.parallelStream().forEach(Cluster::close);
       }
