@@ -1,12 +1,12 @@
 # Upgrades clusters with closed stores, and then replaces all their nodes. Read by run.
 #
 # The newest release is upgraded node by node. Older clusters stop all nodes: 0f55ed9, the last release without a
-# catalog, and c564213, the last one that the handshake refuses.
+# catalog, and b17df8a, the last one that the handshake refuses.
 
 check_catalog() {
   local uncatalogued refused how=rolling width=3 # These clusters mostly wait.
   uncatalogued=$("$here/released" "$(grep ^0f55ed9 .ci/released)")
-  refused=$("$here/released" "$(grep ^c564213 .ci/released)")
+  refused=$("$here/released" "$(grep ^b17df8a .ci/released)")
   javac --release 25 -d "$work/catalog" -cp "$uncatalogued/jars/*:$uncatalogued/lib/*" \
     "$here"/catalog/io/quorate/compatibility/*.java
   [ "$SCALE" = small ] || how=renewing
@@ -18,7 +18,7 @@ check_catalog() {
 
   upgrade_cluster handshake refused "$refused" "$work" ||
     { tail -40 "$work/catalog-handshake.log"; fail "a node of $(short "$refused") is not refused"; }
-  grep -m 1 -E 'upgrade to 0\.3\.0 first' "$work/catalog-handshake.log" || fail "the refusal does not name the step"
+  grep -m 1 -E 'upgrade all nodes to 0\.4\.0 first' "$work/catalog-handshake.log" || fail "the refusal does not name the step"
 }
 
 upgrades() { # upgrades 'HOW RELEASE'

@@ -8,6 +8,7 @@ check_nodes() {
   mixed Mixed 40 "$newest" "$work"
   mixed MixedTables 3 "$newest" "$work"
   check_chains
+  check_jobs
 
   # Under load, two nodes are upgraded and put back, and then all three are upgraded.
   upgrade "nodes-$name" "$work" "$newest" || { tail -40 "$work/nodes-$name.log"; fail "an upgrade under load"; }
@@ -29,6 +30,20 @@ check_chains() {
   direct=$(changed ChainRouter 's/MIN_MEMBERS = 6;/MIN_MEMBERS = 60;/')
   ! (mixed MixedChains 1 "$newest" "$direct") >"$work/direct.log" 2>&1 || fail "control: a group without chains has passed"
   complained 'no chains have formed' "$work/direct.log"
+}
+
+# A counter and long jobs, while one member is down and the leader is not upgraded yet.
+check_jobs() {
+  mixed MixedJobs 3 "$newest" "$work"
+  misses_level SharedCounter 's/reply.answer() == TurnRequest.Answer.GO/reply == null/' 'addition not started'
+  misses_level LevelRecorder 's/boolean isRecorded;/boolean isRecorded = true;/' 'the jobs have not run once each'
+}
+
+misses_level() { # misses_level CLASS EDIT COMPLAINT
+  local version
+  version=$(changed "$1" "$2")
+  ! (mixed MixedJobs 1 "$newest" "$version") >"$work/level-$1.log" 2>&1 || fail "control: $1 need not record the level"
+  complained "$3" "$work/level-$1.log"
 }
 
 gets_identity() { # gets_identity cluster|separate: the way in which the nodes open their stores

@@ -157,7 +157,7 @@ public final class CatalogUpgrade {
     writer.start();
     for (String name : NAMES) {
       if (name.equals("d")) {
-        // A node can go back until the last one is upgraded, when the topics record their level.
+        // A node can go back to the previous release.
         restart("c", old);
         restart("c", now);
       }

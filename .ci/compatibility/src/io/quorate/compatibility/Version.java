@@ -22,8 +22,10 @@ import java.util.Map;
 final class Version {
   private static final String CARRIER = "io.quorate.core.transport.rpc.EndpointCarrier";
 
-  /** The newest protocol level of each result of {@link #opening}. */
-  private static final Map<Object, Integer> LEVELS = new IdentityHashMap<>();
+  /** The protocol levels of each result of {@link #opening}. */
+  private static final Map<Object, Levels> LEVELS = new IdentityHashMap<>();
+
+  private record Levels(int lowest, int newest) {}
 
   private Version() {}
 
@@ -48,7 +50,7 @@ final class Version {
     try {
       ClassLoader loader = new Loader(urls, new MovedClasses(classPath), user);
       Object opening = loader.loadClass(user).getMethod("opening").invoke(null);
-      LEVELS.put(opening, newestLevel(urls));
+      LEVELS.put(opening, new Levels(level(urls, "LOWEST_LEVEL"), level(urls, "NEWEST_LEVEL")));
       return opening;
     } catch (IOException | ReflectiveOperationException e) {
       throw new IllegalStateException("cannot open " + user + " of " + classPath, e);
@@ -68,6 +70,7 @@ final class Version {
               "io.quorate.replication.",
               "io.quorate.core.lsm.",
               "io.quorate.core.flow.",
+              "io.quorate.core.pubsub.",
               "io.quorate.core.remote.",
               user);
     }
@@ -107,23 +110,26 @@ final class Version {
   /** Makes a starting node announce the protocol level of {@code opening}, which is returned. */
   static <T> T startOn(SimNode<?> node, T opening) {
     try {
-      // SimNode.speaks refuses a starting node, and the oldest release lacks that method.
-      Field level = SimNode.class.getDeclaredField("highestVersion");
-      level.setAccessible(true);
-      level.setInt(node, LEVELS.get(opening));
+      // SimNode.speaks refuses a starting node.
+      set(node, "lowestVersion", LEVELS.get(opening).lowest);
+      set(node, "highestVersion", LEVELS.get(opening).newest);
       return opening;
     } catch (ReflectiveOperationException e) {
       throw new AssertionError("cannot set the protocol level of " + node.id(), e);
     }
   }
 
-  private static int newestLevel(URL[] urls) throws IOException, ReflectiveOperationException {
-    Class.forName(CARRIER); // Fails after a rename, which would put today's nodes at level 1.
+  private static void set(SimNode<?> node, String name, int level)
+      throws ReflectiveOperationException {
+    Field field = SimNode.class.getDeclaredField(name);
+    field.setAccessible(true);
+    field.setInt(node, level);
+  }
+
+  private static int level(URL[] urls, String name)
+      throws IOException, ReflectiveOperationException {
     try (URLClassLoader own = new URLClassLoader(urls, ClassLoader.getPlatformClassLoader())) {
-      if (own.findResource(CARRIER.replace('.', '/') + ".class") == null) {
-        return 1;
-      }
-      return own.loadClass(CARRIER).getField("NEWEST_LEVEL").getInt(null);
+      return own.loadClass(CARRIER).getField(name).getInt(null);
     }
   }
 

@@ -117,9 +117,9 @@ public final class CatalogAgent implements CatalogAccess {
     this.closing = closing;
     // A declaration imports its own entry, so it need not wait for the others.
     begun.complete(null);
-    return insist(() -> imports.fromRecords().thenCompose(done -> store.enrol(self)))
+    return insist(imports::fromRecords)
         // A node that is ready must know the stores that it has to maintain.
-        .thenCompose(enrolled -> insist(() -> store.read().thenAccept(first -> latest = first)))
+        .thenCompose(imported -> insist(() -> store.read().thenAccept(first -> latest = first)))
         .thenRun(() -> {
           watch = store.watch(() -> scope.execute(this::refresh));
           scope.execute(this::refresh);

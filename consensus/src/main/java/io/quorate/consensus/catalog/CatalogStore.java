@@ -54,7 +54,6 @@ public final class CatalogStore {
   private static final String ENTRIES = PREFIX + "entry/";
   private static final String RECEIPTS = PREFIX + "receipt/";
   private static final String ACCEPTED = PREFIX + "accepted/";
-  private static final String LEVELS = PREFIX + "level/";
   private static final String BEGUN = "begun/";
   private static final int MAX_ITEMS = 100_000;
   private static final int CONFLICTS_WITHOUT_PAUSE = 7;
@@ -69,7 +68,6 @@ public final class CatalogStore {
   private final ConsistentStore<String, JobRecord> jobs;
   private final ConsistentStore<String, RemovalReceipt> receipts;
   private final ConsistentStore<String, NodeListVersion> accepted;
-  private final ConsistentStore<String, Long> levels;
   private final ConsistentStore<String, NodeListVersion> list;
 
   /** Uses {@code all}, the whole store of the coordination group. */
@@ -84,7 +82,6 @@ public final class CatalogStore {
     this.jobs = view(all, JOBS, CatalogCodec.JOB);
     this.receipts = view(all, RECEIPTS, CatalogCodec.RECEIPT);
     this.accepted = view(all, ACCEPTED, NodeListVersion.CODEC);
-    this.levels = view(all, LEVELS, Codec.LONG);
     this.list = view(all, NodeListState.PREFIX, NodeListVersion.CODEC);
   }
 
@@ -306,24 +303,6 @@ public final class CatalogStore {
                 .toList());
   }
 
-  /**
-   * Records that {@code node} declares its components. Serves 0.3.0 alone, which otherwise takes an
-   * added node for a holder of every store, and refuses {@code drop}.
-   */
-  CompletableFuture<?> enrol(NodeId node) {
-    return levels
-        .get(node.value())
-        .thenCompose(found ->
-            found.isPresent()
-                ? CompletableFuture.allOf()
-                : levels
-                    .transaction()
-                    .evenIfFull()
-                    .put(node.value(), 1L)
-                    .commit()
-                    .thenRun(() -> {}));
-  }
-
   /** Stores a receipt that a component has given. */
   CompletableFuture<?> record(RemovalReceipt receipt) {
     return receipts.transaction().evenIfFull().put(keyOf(receipt), receipt).commit();
@@ -424,7 +403,6 @@ public final class CatalogStore {
         .thenCompose(all ->
             FutureCombinators.each(
                 all.keySet(),
-                id -> change(id, entry -> CatalogTransitions.released(entry, List.of(node)))))
-        .thenCompose(done -> levels.delete(node.value()));
+                id -> change(id, entry -> CatalogTransitions.released(entry, List.of(node)))));
   }
 }

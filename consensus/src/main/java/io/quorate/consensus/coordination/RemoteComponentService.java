@@ -30,7 +30,6 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>An empty request is answered with the names of the node's components: a count, then texts. Any
  * other request is a {@link NodeListVersion} with one component and the nodes that it should use.
- * Nodes of {@code 4aa5a810} and earlier have no such service, and count as having no components.
  */
 final class RemoteComponentService implements Registration {
   /** After this time, the leader asks again. */

@@ -8,8 +8,7 @@ import java.util.Optional;
 
 /**
  * Settings of all groups of one node. The election time-out should be the same on all nodes, and may
- * be changed node by node. {@link Read#LEASE} stays correct during that change, unless a member runs
- * an earlier release, or a node returns with a lower time-out before its former one has passed.
+ * be changed node by node. {@link Read#LEASE} stays correct during that change, unless a node returns with a lower time-out before its former one has passed.
  *
  * @param durable whether log and votes are on disk before they count; without it a group forgets
  *     everything when a majority of its nodes has stopped at one time, and a node that restarts

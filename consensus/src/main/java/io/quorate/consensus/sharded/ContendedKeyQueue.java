@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Serves the transactions that contend for a key in the order of their arrival. They wait in a
  * queue at the leader of the key's shard. A turn only reduces conflicts: safety never depends on
- * it, and callers of earlier releases ignore it. Thread-safe.
+ * it. Thread-safe.
  */
 final class ContendedKeyQueue {
   /** The longest wait for a turn. */

@@ -22,7 +22,7 @@ final class TransactionHeartbeat implements Registration {
   /** Limits the heartbeats to about a minute, since a function may block for ever. */
   private static final int MAX_BEATS = 120;
 
-  /** Begins the id of a transaction whose caller sends heartbeats; earlier releases send none. */
+  /** Serves 0.4.0 alone, which waits a minute for a transaction whose id begins otherwise. */
   private static final int MARK = 0x62656174;
 
   private final ShardContext shards;
@@ -40,11 +40,6 @@ final class TransactionHeartbeat implements Registration {
   /** Turns random bytes into the id of a transaction with heartbeats. */
   static void mark(byte[] id) {
     ByteBuffer.wrap(id).putInt(MARK);
-  }
-
-  /** Returns whether the absence of a heartbeat shows that the caller of {@code id} is dead. */
-  static boolean isExpected(byte[] id) {
-    return ByteBuffer.wrap(id).getInt() == MARK;
   }
 
   /** Begins the heartbeats of the transaction {@code id}. */

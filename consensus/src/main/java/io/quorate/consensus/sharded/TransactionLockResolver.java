@@ -223,10 +223,7 @@ final class TransactionLockResolver {
   }
 
   private CompletableFuture<Boolean> hasEnded(ShardLock lock, Duration age) {
-    // The function of a caller without heartbeats may still be running.
-    Duration timeout =
-        TransactionHeartbeat.isExpected(lock.transaction()) ? TIMEOUT : Duration.ofMinutes(1);
-    boolean overdue = age.compareTo(timeout) >= 0;
+    boolean overdue = age.compareTo(TIMEOUT) >= 0;
     return shards
         .get(lock.home())
         .get(ShardKeyFormat.transaction(lock.transaction()))

@@ -6,9 +6,6 @@ import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.lease.LockAcquisition;
 import io.quorate.consensus.store.lease.LockAcquisition.Attempt;
 import io.quorate.consensus.store.state.CounterAddition;
-import io.quorate.consensus.store.state.KeyCondition;
-import io.quorate.consensus.store.state.StoreCommand;
-import io.quorate.consensus.store.state.StoreMutation;
 import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.consensus.store.state.TurnReply;
@@ -21,7 +18,6 @@ import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.future.FailureInspector;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -48,7 +44,7 @@ public final class SharedCounter {
 
   /**
    * The value that the last addition has found, which only decides which additions overflow. Owned
-   * by the batch in progress, as is {@link #last}.
+   * by the batch in progress.
    */
   private long expected;
 
@@ -57,12 +53,6 @@ public final class SharedCounter {
    * it instead of leaving its outcome unknown.
    */
   private boolean hasFailed;
-
-  /** The value after the last conditional write, or null. */
-  private Value last;
-
-  /** A value of the counter in the log {@code logId}; the version is 0 if there is none. */
-  private record Value(long logId, long version, long sum) {}
 
   /** The end of a batch, with a failure or null. */
   private record End(Throwable failure) implements Registration {
@@ -178,11 +168,18 @@ public final class SharedCounter {
   }
 
   private CompletableFuture<Attempt<End>> attempt(AdditionBatch batch, TurnReply reply) {
-    return reply.answer() == TurnRequest.Answer.ADD ? submitAddition(batch) : readAndWrite(batch);
+    if (reply.answer() == TurnRequest.Answer.GO) {
+      // Serves 0.4.0 alone, whose leader voids additions until its log has the level, and records
+      // that level only while all members answer. The batch then asks for another turn.
+      return access.recordLevel().thenApply(result -> new Attempt<>(Optional.empty(), 0));
+    }
+    // Without a turn, a read shows an outage before the outcome of an addition becomes unknown.
+    return reply.answer() == TurnRequest.Answer.ADD
+        ? submitAddition(batch)
+        : get().thenCompose(sum -> submitAddition(batch));
   }
 
   private CompletableFuture<Attempt<End>> submitAddition(AdditionBatch batch) {
-    last = null;
     return access
         .submit(batch.combine(expected).to(key), result -> result)
         .handle((result, error) -> {
@@ -203,45 +200,6 @@ public final class SharedCounter {
     return ended(null);
   }
 
-  /** Adds with the commands of 0.3.0, until the log records that all members know additions. */
-  private CompletableFuture<Attempt<End>> readAndWrite(AdditionBatch batch) {
-    CompletableFuture<Value> before =
-        last != null
-            ? CompletableFuture.completedFuture(last)
-            : access
-                .logId()
-                .thenCompose(
-                    logId -> access.get(key, Read.LINEARIZABLE, record -> value(logId, record)));
-    return before.thenCompose(value -> write(batch, value));
-  }
-
-  private CompletableFuture<Attempt<End>> write(AdditionBatch batch, Value before) {
-    long after = before.sum + batch.combine(before.sum).amount();
-    KeyCondition unchanged =
-        before.version == 0
-            ? new KeyCondition(key, KeyCondition.Kind.ABSENT, 0)
-            : new KeyCondition(key, KeyCondition.Kind.VERSION, before.version);
-    StoreMutation change =
-        new StoreMutation(key, ByteBuffer.allocate(Long.BYTES).putLong(after).array(), 0);
-    return access
-        .submit(
-            new StoreCommand(List.of(unchanged), List.of(change), List.of(), before.logId),
-            result -> result)
-        .handle((result, error) -> {
-          if (error != null) {
-            last = null;
-            return failed(FailureInspector.cause(error));
-          }
-          if (!result.held()) {
-            last = null;
-            return new Attempt<End>(Optional.empty(), result.version());
-          }
-          last = new Value(before.logId, result.version(), after);
-          batch.settle(before.sum);
-          return ended(null);
-        });
-  }
-
   /** An attempt that may have had an effect is not repeated. */
   private static Attempt<End> failed(Throwable failure) {
     if (failure instanceof OperationException known && !known.mayHaveTakenEffect()) {
@@ -252,10 +210,6 @@ public final class SharedCounter {
 
   private static Attempt<End> ended(Throwable failure) {
     return new Attempt<>(Optional.of(new End(failure)), 0);
-  }
-
-  private static Value value(long logId, StoreRecord record) {
-    return new Value(logId, record == null ? 0 : record.version(), sum(record));
   }
 
   private static long sum(StoreRecord record) {

@@ -70,7 +70,7 @@ public final class Transaction<K, V> {
   /**
    * Lets this transaction run while memory or disks are full, as deletions do. Use this only to
    * complete work that the store has already accepted, such as moving a value to another key: the
-   * writes take from the small reserve that deletions need. Leaders of earlier releases ignore it.
+   * writes take from the small reserve that deletions need.
    */
   public Transaction<K, V> evenIfFull() {
     evenIfFull = true;

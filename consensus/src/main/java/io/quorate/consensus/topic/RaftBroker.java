@@ -35,6 +35,7 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
   private final ExtraCreditRequester fast;
   private final Runnable whenClosed;
   private final GroupClock clock;
+  private final LevelRecorder level;
 
   /** True during the read of {@link #checkRemoval}. */
   private final AtomicBoolean checking = new AtomicBoolean();
@@ -65,6 +66,7 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
     this.fast = fast;
     this.whenClosed = whenClosed;
     this.clock = new GroupClock(this, releases);
+    this.level = new LevelRecorder(node, outbound);
   }
 
   @Override
@@ -85,6 +87,7 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
           .thenCompose(changed -> RetentionEnforcer.enforce(this, change.topic(), changed));
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
+      level.precede(timeout);
       return WallTimeConverter.startsInTime(wish)
           ? node.read(machine -> machine.locate(wish), Read.LINEARIZABLE)
               .thenCompose(located -> subscribe(located, timeout))
@@ -195,8 +198,8 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
     feed = effects;
   }
 
-  SessionFeed feed() {
-    return feed;
+  LevelRecorder level() {
+    return level;
   }
 
   GroupClock clock() {

@@ -31,9 +31,7 @@ import java.util.function.Supplier;
 
 /**
  * The replicated broker as seen by a process outside the group. Commands reach the group through
- * any member and are applied once. A session receives its effects from any member too. If all
- * members run a release without {@link SessionFeed}, the session belongs to one member, and ends
- * when that member does not answer.
+ * any member and are applied once. A session receives its effects from any member too.
  */
 final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -148,12 +146,8 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
   private CompletableFuture<List<Outcome>> open(BrokerCommand.OpenSession open, Duration maxWait) {
     return sessions
         .started(open.session(), Collections.min(List.of(maxWait, TIMEOUT)))
-        .thenCompose(start ->
-            start == SessionFollower.Start.FOLLOWING
-                ? outbound
-                    .submit(open, maxWait)
-                    .thenCompose(opened -> sessions.confirm(open.session(), opened))
-                : members.submit(open, maxWait));
+        .thenCompose(started -> outbound.submit(open, maxWait))
+        .thenCompose(opened -> sessions.confirm(open.session(), opened));
   }
 
   /**
@@ -233,13 +227,11 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
 
   @Override
   public void listen(String session, Listener listener) {
-    members.listen(session, listener);
     sessions.follow(session, listener);
   }
 
   @Override
   public void forget(String session) {
-    members.forget(session);
     sessions.forget(session);
   }
 

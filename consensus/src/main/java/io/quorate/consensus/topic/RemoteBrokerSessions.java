@@ -38,14 +38,14 @@ final class RemoteBrokerSessions implements AutoCloseable {
   }
 
   /** The result of {@link #follow}; refused if no member answers within {@code timeout}. */
-  CompletableFuture<SessionFollower.Start> started(String session, Duration timeout) {
+  CompletableFuture<Void> started(String session, Duration timeout) {
     return scope.call(() -> {
       SessionFollower follower =
           followers.computeIfPresent(session, (name, its) -> its.isLost() ? its.successor() : its);
       if (follower == null) {
         throw new RefusedException("session " + session + " is closed");
       }
-      CompletableFuture<SessionFollower.Start> start = follower.started().copy();
+      CompletableFuture<Void> start = follower.started().copy();
       String late = "no answer from " + members.get() + " within " + timeout;
       EventLoop.Timer timer =
           scope.later(

@@ -159,7 +159,6 @@ public final class ReplicatedTopics extends TopicsBus {
     machine.serve(host.sessions());
     Scope scope = new Scope(environment.eventLoop("topics"), environment.clock(), "topics " + name);
     SessionExpiry expiry = new SessionExpiry(environment, node, broker);
-    LevelRecorder level = new LevelRecorder(node, broker, releases);
     repeat(
         scope,
         SessionExpiry.LOOK_NANOS,
@@ -169,7 +168,7 @@ public final class ReplicatedTopics extends TopicsBus {
           if (node.status().configuration().voters().contains(environment.self())) {
             releases.probe();
           }
-          level.look();
+          broker.level().look();
           host.sessions().expectReaders();
           return expiry.look();
         });
@@ -201,8 +200,7 @@ public final class ReplicatedTopics extends TopicsBus {
    * published once.
    *
    * @param members some members of the group: as many as may be down at a time, and one; this
-   *     node's transport must know where they are. Messages come only from members that have this
-   *     method as well
+   *     node's transport must know where they are
    * @throws IllegalStateException if {@code environment} has an open bus for these topics: share
    *     that bus, which is thread-safe
    */

@@ -32,21 +32,13 @@ final class SessionFollower {
   /** Ends a request that nothing else has ended. Other members are asked much earlier. */
   private static final Duration LONGEST_WAIT = Duration.ofSeconds(30);
 
-  /** The first answer for a new session. */
-  enum Start {
-    /** A member feeds the session. */
-    FOLLOWING,
-    /** The members that answer run release e35e56a9 or earlier, which has no feeds. */
-    UNSUPPORTED
-  }
-
   private final Scope scope;
   private final PeerChannel channel;
   private final Supplier<List<NodeId>> members;
   private final String session;
   private final BrokerConnection.Listener listener;
   private final RoundTripEstimator roundTrip = new RoundTripEstimator(MIN_TIMEOUT_NANOS);
-  private final CompletableFuture<Start> started = new CompletableFuture<>();
+  private final CompletableFuture<Void> started = new CompletableFuture<>();
 
   /** The members with an open request for {@link #position}. */
   private final Set<NodeId> asked = new TreeSet<>();
@@ -87,7 +79,7 @@ final class SessionFollower {
   }
 
   /** Completes at the first answer. Open the session only afterwards. */
-  CompletableFuture<Start> started() {
+  CompletableFuture<Void> started() {
     return started;
   }
 
@@ -123,7 +115,7 @@ final class SessionFollower {
           if (failure == null) {
             answered(member, answer, scope.nowNanos() - sentNanos);
           } else {
-            // Members of releases up to e35e56a9 lack the service.
+            // A member that is still opening its topics has kept no effects.
             failed(member, Result.ofFailure(failure) instanceof Result.NotOpen);
           }
         });
@@ -163,7 +155,7 @@ final class SessionFollower {
     lacking.clear();
     position = news.end();
     turn = Math.max(0, members.get().indexOf(member));
-    started.complete(Start.FOLLOWING);
+    started.complete(null);
     if (!news.effects().isEmpty()) {
       listener.heard(news.effects());
     }
@@ -175,10 +167,9 @@ final class SessionFollower {
     if (lacks && lacking.add(member) && lacking.size() == 1) {
       lackingSinceNanos = scope.nowNanos();
     }
-    if (!isHopeless()) {
+    // A session that has not begun has missed nothing.
+    if (!started.isDone() || !isHopeless()) {
       askNextAfter(RETRY_NANOS, false);
-    } else if (started.complete(Start.UNSUPPORTED)) {
-      close();
     } else {
       lost("no member has the messages that this session has missed");
     }

@@ -29,20 +29,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Exchanges the feature level, the wall time and the kind of storage among the members of the
- * topics. A command or snapshot format that a member does not support would stop that member, again
- * after each restart. A new format therefore raises {@link #LEVEL}, and is used only after {@link
- * #requireAll}. For a member that is down, its last answer to this process counts.
+ * Exchanges the wall time and the kind of storage among the members of the topics. For a member
+ * that is down, its last answer about the storage counts.
  */
 final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Support>, AutoCloseable {
   /**
-   * The level of this release. 0.3.0 refuses to change, delete or restore topics until all members
-   * have answered with at least its own level.
+   * Serves 0.4.0 alone, which otherwise never records this level, and copies files into each
+   * snapshot.
    */
   private static final int LEVEL = BrokerCommand.Upgrade.LEVEL;
-
-  /** The level of 0.3.0, which reads snapshots that refer to files. */
-  private static final int FILES_LEVEL = 6;
 
   private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(1);
 
@@ -73,16 +68,13 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
   private final Clock clock;
   private final PeerService<byte[], Support> peers;
 
-  /** The level in the last answer of each member. */
-  private final Map<NodeId, Integer> levels = new ConcurrentSkipListMap<>();
+  /** Whether each member keeps files, by its last answer. */
+  private final Map<NodeId, Boolean> keepsFiles = new ConcurrentSkipListMap<>();
 
   /**
    * The members that have answered {@link #probe} since they last connected, or are being asked.
    */
   private final Set<NodeId> probed = new ConcurrentSkipListSet<>();
-
-  /** The members whose last answer said that they keep no files. */
-  private final Set<NodeId> inMemory = new ConcurrentSkipListSet<>();
 
   private final boolean isInMemory;
 
@@ -98,7 +90,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
 
   @Override
   public CompletableFuture<Support> answer(NodeId from, byte[] request) {
-    if (!levels.containsKey(from)) {
+    if (!keepsFiles.containsKey(from)) {
       // The member may have opened its topics after the last probe.
       probed.remove(from);
     }
@@ -107,7 +99,7 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
 
   @Override
   public void onConnected(NodeId peer) {
-    // The member may have restarted with another release.
+    // The member may have restarted with other options.
     probed.remove(peer);
   }
 
@@ -121,12 +113,18 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
   CompletableFuture<Void> confirmFileSnapshots() {
     return members.get().voters().isEmpty()
         ? CompletableFuture.failedFuture(new RefusedException("the members are not known yet"))
-        : requireAll(FILES_LEVEL, "snapshots refer to files")
-            .thenRun(() -> {
-              if (others().stream().anyMatch(inMemory::contains)) {
-                throw new RefusedException("these members keep no files: " + inMemory);
-              }
-            });
+        : FutureCombinators.each(others(), this::confirmFiles);
+  }
+
+  private CompletableFuture<Void> confirmFiles(NodeId member) {
+    return peers
+        .ask(member, new byte[0], keepsFiles.containsKey(member) ? SHORT_TIMEOUT : TIMEOUT)
+        .thenAccept(result -> {
+          note(member, result);
+          if (!keepsFiles.getOrDefault(member, false)) {
+            throw new RefusedException(member + " has not confirmed that it keeps files");
+          }
+        });
   }
 
   /** Collects the answers in advance, since a member may be down later. */
@@ -145,46 +143,11 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     }
   }
 
-  /**
-   * Completes if all members support {@code level}; fails with a refusal if one may not.
-   *
-   * @param feature begins the sentence of the refusal
-   */
-  CompletableFuture<Void> requireAll(int level, String feature) {
-    List<CompletableFuture<Void>> answers = new ArrayList<>();
-    for (NodeId member : others()) {
-      boolean confirmed = levels.getOrDefault(member, 0) >= level;
-      answers.add(
-          peers
-              .ask(member, new byte[0], confirmed ? SHORT_TIMEOUT : TIMEOUT)
-              .thenAccept(result -> {
-                note(member, result);
-                requireLevel(level, feature, member, result);
-              }));
-    }
-    return FutureCombinators.all(answers);
-  }
-
   private void note(NodeId member, Result<Support> result) {
     if (result instanceof Result.NotOpen) {
-      levels.remove(member);
-    } else if (result instanceof Result.Answered<Support> answered) {
-      if (answered.value().isInMemory()) {
-        inMemory.add(member);
-      } else {
-        inMemory.remove(member);
-      }
-      levels.put(member, answered.value().level());
-    }
-  }
-
-  private void requireLevel(int level, String feature, NodeId member, Result<Support> result) {
-    if (levels.getOrDefault(member, 0) < level) {
-      Throwable failure = result instanceof Result.Unanswered<?> its ? its.failure() : null;
-      String why = failure == null ? "it runs an older release" : failure.getMessage();
-      throw new RefusedException(
-          feature + " once all members support it; " + member + " has not confirmed it: " + why,
-          failure);
+      keepsFiles.remove(member);
+    } else if (result instanceof Result.Answered<Support>(Support support)) {
+      keepsFiles.put(member, !support.isInMemory());
     }
   }
 

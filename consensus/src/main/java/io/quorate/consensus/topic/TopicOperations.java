@@ -40,7 +40,6 @@ import java.util.function.Function;
 final class TopicOperations implements Operable {
   private static final String RESENT = DeadLetters.OPERATOR_GROUP;
 
-  private static final String REASON_HEADERS = "quorate-dead-letter-";
   private static final int MAX_PEEK_BYTES = 1 << 20;
 
   private final TopicAdminClient adminClient;
@@ -60,8 +59,6 @@ final class TopicOperations implements Operable {
     return CompletableFuture.completedFuture(
         Report.of("group", adminClient.node().group())
             .with("backup", true)
-            // Serves 0.3.0 alone, whose command line refuses a restore without this field.
-            .with("selects", true)
             .with("missingGrants", adminClient.broker().sessions().suggestions()));
   }
 
@@ -103,7 +100,7 @@ final class TopicOperations implements Operable {
               .with("overdue", overdue.contains(topic.topic()))
               .with("groups", groups));
     }
-    return Report.of("topics", topics).with("awaitsUpgrade", !core.isUpgraded());
+    return Report.of("topics", topics);
   }
 
   private static Report describe(String name, GroupStatus group) {
@@ -250,11 +247,12 @@ final class TopicOperations implements Operable {
 
   /** Returns the waiting letters of a dead-letter topic to their topics. */
   private Report resend(TopicStatus letters, boolean execute) {
-    boolean upgraded =
-        adminClient.node().read(machine -> machine.core().isUpgraded(), Read.LOCAL).join();
+    if (execute) {
+      adminClient.broker().level().precede(Outbound.NO_DEADLINE);
+    }
     Map<String, Long> counts = new TreeMap<>();
     try {
-      resend(letters, execute, letter -> resend(letter, execute, upgraded, counts));
+      resend(letters, execute, letter -> resend(letter, execute, counts));
     } catch (CompletionException e) {
       if (!execute
           || counts.isEmpty()
@@ -266,7 +264,8 @@ final class TopicOperations implements Operable {
     }
     List<Report> targets = new ArrayList<>();
     counts.forEach((topic, count) -> targets.add(Report.of("topic", topic).with("letters", count)));
-    return Report.of("targets", targets).with("onlyFailedGroups", upgraded);
+    // Serves 0.4.0 alone, whose command line prints a wrong plan without the flag.
+    return Report.of("targets", targets).with("onlyFailedGroups", true);
   }
 
   private void resend(TopicStatus letters, boolean execute, Consumer<Message> send) {
@@ -302,20 +301,11 @@ final class TopicOperations implements Operable {
     }
   }
 
-  private void resend(Message letter, boolean execute, boolean upgraded, Map<String, Long> counts) {
+  private void resend(Message letter, boolean execute, Map<String, Long> counts) {
     Optional<DeadLetterReason> reason = DeadLetterReason.of(letter);
     reason.ifPresent(known -> counts.merge(known.topic(), 1L, Long::sum));
-    if (execute && reason.isPresent() && upgraded) {
+    if (execute && reason.isPresent()) {
       adminClient.submit(new BrokerCommand.Requeue(letter)).join();
-    } else if (execute && reason.isPresent()) {
-      // Serves 0.3.0 alone, whose replicas deliver a message to all groups.
-      Map<String, String> headers = new TreeMap<>(letter.headers());
-      headers.keySet().removeIf(header -> header.startsWith(REASON_HEADERS));
-      Message original = Message.received(letter.key().orElse(""), headers, letter.bytes());
-      adminClient
-          .submit(
-              new BrokerCommand.Publish(reason.get().topic(), Optional.empty(), List.of(original)))
-          .join();
     }
   }
 

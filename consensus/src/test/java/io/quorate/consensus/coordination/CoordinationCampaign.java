@@ -96,17 +96,7 @@ final class CoordinationCampaign implements AutoCloseable {
 
   /** Runs the seed; a failure names it. Returns the number of actions. */
   static int run(long seed, Function<Simulation, Work> maker) {
-    return run(seed, maker, 0);
-  }
-
-  /** As above, while {@code olderMembers} members state the protocol level of 0.3.0. */
-  static int run(long seed, Function<Simulation, Work> maker, int olderMembers) {
     try (CoordinationCampaign campaign = new CoordinationCampaign(seed, maker)) {
-      for (SimNode<Coordination> older : campaign.nodes.subList(0, olderMembers)) {
-        older.crash();
-        older.speaks(3, 3);
-        older.restart();
-      }
       return campaign.play();
     } catch (Throwable e) {
       throw new AssertionError("seed " + seed + ": " + e, e);

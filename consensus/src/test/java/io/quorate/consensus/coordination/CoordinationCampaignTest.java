@@ -45,7 +45,7 @@ class CoordinationCampaignTest {
   }
 
   static int locking(long seed) {
-    return CoordinationCampaign.run(seed, Locking::new, Math.floorMod(seed, 2));
+    return CoordinationCampaign.run(seed, Locking::new);
   }
 
   @Test
@@ -109,15 +109,6 @@ class CoordinationCampaignTest {
 
   static int counting(long seed) {
     return CoordinationCampaign.run(seed, Counting::new);
-  }
-
-  @Test
-  void a_counter_has_each_acknowledged_addition_once_beside_an_older_member() {
-    run(CoordinationCampaignTest::countingBesideOlderMember, 200);
-  }
-
-  static int countingBesideOlderMember(long seed) {
-    return CoordinationCampaign.run(seed, Counting::new, 1);
   }
 
   private static final class Counting implements Work {

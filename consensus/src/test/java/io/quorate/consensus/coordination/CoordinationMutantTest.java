@@ -67,14 +67,6 @@ class CoordinationMutantTest {
             "keys of other stores"),
         new Bug(
             mutant(
-                "a counter is written without a condition",
-                "store.SharedCounter",
-                "new StoreCommand(List.of(unchanged),",
-                "new StoreCommand(List.of(),"),
-            "countingBesideOlderMember",
-            "is new"),
-        new Bug(
-            mutant(
                 "additions take their sums from the value that the process saw last",
                 "store.SharedCounter",
                 "expected = result.counted().orElse(expected);",

@@ -52,8 +52,8 @@ class LockSweeperTest {
                 .isZero());
   }
 
-  /** Stores a lock as a caller without heartbeats does, and returns its shard. */
-  private static ConsistentStore<byte[], byte[]> lockAsAnOlderRelease(ShardCluster cluster) {
+  /** Stores the lock of a caller that has died, and returns its shard. */
+  private static ConsistentStore<byte[], byte[]> abandonLock(ShardCluster cluster) {
     byte[] key = Codec.STRING.encode("key");
     ShardContext shards = cluster.shards(OPTIONS);
     ShardLock lock = new ShardLock(new byte[ShardLock.ID_BYTES], 0, Optional.empty());
@@ -62,23 +62,13 @@ class LockSweeperTest {
     return shard;
   }
 
-  @Test
-  void a_caller_of_an_older_release_keeps_its_locks_for_a_minute() {
-    lockAsAnOlderRelease(cluster);
-
-    cluster.simulation.run(Duration.ofSeconds(55));
-    assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isLock)).hasSize(1);
-    cluster.simulation.run(Duration.ofSeconds(10));
-    assertThat(cluster.storedItems(OPTIONS, ShardKeyFormat::isLock)).isEmpty();
-  }
-
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void replicas_on_disk_find_the_locks_in_their_snapshot(boolean takenOnDisk) {
     RaftOptions small = RaftOptions.defaults().withSnapshotLogBytes(64 << 10);
     try (ShardCluster disks = new ShardCluster(Simulation.seeded(5), 3, small).form(3, OPTIONS)) {
       disks.restartAll(takenOnDisk);
-      ConsistentStore<byte[], byte[]> shard = lockAsAnOlderRelease(disks);
+      ConsistentStore<byte[], byte[]> shard = abandonLock(disks);
       disks.await(shard.put(ShardKeyFormat.value(new byte[] {1}), new byte[100_000]));
       disks.simulation.run(Duration.ofSeconds(2));
 

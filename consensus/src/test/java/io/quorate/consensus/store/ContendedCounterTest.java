@@ -6,14 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.access.StoreAccess;
-import io.quorate.consensus.store.state.CounterAddition;
-import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
-import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -64,37 +59,12 @@ class ContendedCounterTest {
   }
 
   @Test
-  void the_leader_appends_no_addition_before_the_level() {
-    beforeLevel(1);
-  }
+  void the_first_addition_needs_no_member_that_is_down() {
+    try (ContendedStore store = new ContendedStore(1)) {
+      store.node(store.follower()).crash();
 
-  static void beforeLevel(long seed) {
-    try (ContendedStore store = new ContendedStore(seed)) {
-      StoreCommand addition = new CounterAddition(1, 0, 0).to(store.on(CLIENT).encode("n"));
-
-      store.await(store.on(CLIENT).access().submit(addition, result -> result));
-
-      assertThat(store.await(store.on(0).get("n"))).as("counter before the level").isEmpty();
-    }
-  }
-
-  @Test
-  void additions_wait_until_all_members_support_them() {
-    upgrading(1);
-  }
-
-  static void upgrading(long seed) {
-    try (ContendedStore store = new ContendedStore(seed)) {
-      store.restartAt(store.follower(), 3);
-      contend(store, counters(store));
-      assertThat(allowsAdditions(store)).as("level beside an older member").isFalse();
-
-      IntStream.range(0, CLIENT).forEach(member -> store.restartAt(member, 4));
-      store.simulation.run(Duration.ofSeconds(5));
-      assertThat(allowsAdditions(store)).as("level before a counter is used").isFalse();
-      contend(store, counters(store));
-
-      assertThat(allowsAdditions(store)).isTrue();
+      assertThat(store.await(SharedCounter.of(store.on(CLIENT), "n").add(1))).isEqualTo(1);
+      assertThat(store.on(store.leader()).access().allowsAdditions()).isTrue();
     }
   }
 
@@ -182,35 +152,6 @@ class ContendedCounterTest {
 
       assertThatThrownBy(sum::join).hasMessageContaining("fewer than 8 bytes");
       assertThat(store.await(texts.get("n")).orElseThrow().value()).isEqualTo("text");
-    }
-  }
-
-  @Test
-  void a_client_that_reads_and_writes_in_its_turn_succeeds_among_additions() {
-    besideOlderClient(1);
-  }
-
-  /** The client acts as one of 0.3.0 does. */
-  static void besideOlderClient(long seed) {
-    try (ContendedStore store = new ContendedStore(seed)) {
-      List<SharedCounter> counters = counters(store);
-      contend(store, counters);
-      CompletableFuture<?> additions = repeat(200, () -> counters.get(store.leader()).add(1));
-      ConsistentStore<String, Long> older = store.on(CLIENT);
-      StoreAccess access = older.access();
-      TurnRequest turn =
-          new TurnRequest(CounterAddition.lineOf(older.encode("n")), 1, 1, 7, 0, true);
-
-      assertThat(store.await(access.turn(turn)).answer()).isEqualTo(TurnRequest.Answer.GO);
-      store.simulation.run(Duration.ofMillis(50));
-      Versioned<Long> read = store.await(older.get("n")).orElseThrow();
-      store.simulation.run(Duration.ofMillis(50));
-
-      assertThat(store.await(older.get("n"))).as("value during the turn").contains(read);
-      assertThat(additions).isNotDone();
-      access.decline(turn);
-      store.await(additions);
-      assertThat(store.await(counters.get(0).get())).isEqualTo(ADDITIONS + 200);
     }
   }
 

@@ -80,14 +80,6 @@ final class ContendedStore implements AutoCloseable {
     return simulation.network().sentBytes("members", "client") - before;
   }
 
-  /** Restarts a node as a release with the protocol levels from 3 to {@code level}. */
-  void restartAt(int number, int level) {
-    node(number).crash();
-    node(number).speaks(3, level);
-    node(number).restart();
-    nodes.forEach(node -> await(node.service().get("ready")));
-  }
-
   <T> T await(CompletableFuture<T> future) {
     return simulation.await(future, LIMIT);
   }

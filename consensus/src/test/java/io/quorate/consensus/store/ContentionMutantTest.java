@@ -36,25 +36,6 @@ class ContentionMutantTest {
             "answers to additions"),
         new Bug(
             new Mutant(
-                "the leader appends additions before the level",
-                STORE + "state.StoreMachine",
-                ": !Arrays.equals(command,"
-                    + " StoreCommand.CODEC.encode(CounterAddition.LEVEL_RECORD))",
-                ": false"),
-            ContendedCounterTest.class,
-            "beforeLevel",
-            "counter before the level"),
-        new Bug(
-            new Mutant(
-                "the level is recorded beside an older member",
-                STORE + "access.StoreLevelRecorder",
-                "LEVEL = 4;",
-                "LEVEL = 3;"),
-            ContendedCounterTest.class,
-            "upgrading",
-            "level beside an older member"),
-        new Bug(
-            new Mutant(
                 "an addition ignores its range",
                 STORE + "state.CounterAddition",
                 "before < lowest || before > highest",
@@ -62,15 +43,6 @@ class ContentionMutantTest {
             ContendedCounterTest.class,
             "overflowing",
             "sum at the limit"),
-        new Bug(
-            new Mutant(
-                "additions disturb the turn of an older client",
-                STORE + "state.StoreMachine",
-                "mustWait(command) ? StoreCommand.VOID : ",
-                ""),
-            ContendedCounterTest.class,
-            "besideOlderClient",
-            "value during the turn"),
         new Bug(
             new Mutant(
                 "a takeover hides the release from watchers",

@@ -3,7 +3,6 @@ package io.quorate.consensus.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
@@ -17,11 +16,8 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
@@ -29,14 +25,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Runs jobs of 1 ms to 10 minutes on replicated topics, through outages of the workers' database,
- * crashes, joins and a rolling upgrade. While one member has never started, or does not state its
- * level, the others keep the rules of 0.3.0.
+ * crashes and joins.
  */
 @Tag("campaign")
 class JobCampaignTest {
@@ -53,10 +47,7 @@ class JobCampaignTest {
   private static final class Run implements AutoCloseable {
     final Simulation sim;
     final Random random;
-    final List<SimNode<Optional<ReplicatedTopics>>> nodes = new ArrayList<>();
-
-    /** The members that run a former release. They replicate the topics, and have no workers. */
-    final Deque<NodeId> former = new ArrayDeque<>();
+    final List<SimNode<ReplicatedTopics>> nodes = new ArrayList<>();
 
     final Set<String> accepted = new TreeSet<>();
     final Set<String> handled = new TreeSet<>();
@@ -65,8 +56,7 @@ class JobCampaignTest {
     final List<String> overlaps = new ArrayList<>();
     boolean databaseIsDown;
 
-    Run(long seed, NodeId... formerMembers) {
-      former.addAll(List.of(formerMembers));
+    Run(long seed) {
       sim =
           Simulation.of(
               SimulationOptions.seeded(seed).withBuggify(false).withMaxEvents(Long.MAX_VALUE));
@@ -86,19 +76,12 @@ class JobCampaignTest {
                     .filter(peer -> !peer.equals(environment.self()))
                     .forEach(
                         peer -> environment.transport().setPeer(peer, SimNode.addressOf(peer)));
-                Raft raft = Raft.open(environment, RaftOptions.defaults());
-                if (!former.contains(environment.self())) {
-                  return Optional.of(ReplicatedTopics.open(raft, "topics", MEMBERS));
-                }
-                raft.group("topics")
-                    .members(MEMBERS)
-                    .open(new TopicMachine(new Listeners()), TopicCommand.CODEC, TopicResult.CODEC);
-                return Optional.empty();
+                return ReplicatedTopics.open(Raft.open(environment), "topics", MEMBERS);
               }));
     }
 
     ReplicatedTopics bus(int member) {
-      return nodes.get(member).service().orElseThrow();
+      return nodes.get(member).service();
     }
 
     void restart(int member) {
@@ -116,9 +99,6 @@ class JobCampaignTest {
     }
 
     void startWorker(int member) {
-      if (former.contains(MEMBERS.get(member))) {
-        return;
-      }
       EventLoop loop = nodes.get(member).environment().eventLoop("work");
       AsyncSubscriber worker = AsyncSubscriber.of(job -> work(job.message(), loop));
       SubscribeOptions options =
@@ -154,11 +134,6 @@ class JobCampaignTest {
         }
         if (faults && i % 20 == 10) {
           restart(random.nextInt(nodes.size()));
-        }
-        // The last member is upgraded during the outage.
-        if (i % 18 == 17 && !former.isEmpty()) {
-          assertThat(isUpgraded()).isFalse();
-          restart(MEMBERS.indexOf(former.remove()));
         }
         databaseIsDown = faults && i >= 30 && i < 45;
         sim.run(Duration.ofMillis(1 + random.nextInt(10_000)));
@@ -200,12 +175,10 @@ class JobCampaignTest {
     }
   }
 
-  private static Run upgraded(long seed) {
+  private static Run complete(long seed) {
     Run run = new Run(seed);
-    assertThat(run.isUpgraded()).isFalse();
     run.startMember();
     run.sim.run(Duration.ofSeconds(15));
-    assertThat(run.isUpgraded()).isTrue();
     return run;
   }
 
@@ -216,7 +189,7 @@ class JobCampaignTest {
   @ParameterizedTest
   @MethodSource("seeds")
   void each_accepted_job_is_handled_or_becomes_a_dead_letter(long seed) {
-    try (Run run = upgraded(seed)) {
+    try (Run run = complete(seed)) {
       run.play(true);
 
       assertThat(run.lost()).isEmpty();
@@ -227,7 +200,7 @@ class JobCampaignTest {
   @ParameterizedTest
   @MethodSource("seeds")
   void without_faults_each_job_runs_once_and_alone_in_its_key(long seed) {
-    try (Run run = upgraded(seed)) {
+    try (Run run = complete(seed)) {
       run.play(false);
 
       assertThat(run.runs).containsExactlyInAnyOrderElementsOf(run.accepted);
@@ -237,46 +210,12 @@ class JobCampaignTest {
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void an_upgrade_among_running_jobs_loses_none(long seed) {
+  void a_member_that_has_never_started_does_not_keep_the_former_rules(long seed) {
     try (Run run = new Run(seed)) {
-      run.sim.at(Duration.ofSeconds(100 + run.random.nextInt(200)), run::startMember);
       run.play(false);
 
       assertThat(run.isUpgraded()).isTrue();
-      assertThat(run.handled).isEqualTo(run.accepted);
-    }
-  }
-
-  @ParameterizedTest
-  @MethodSource("seeds")
-  void a_rolling_upgrade_among_faults_loses_only_a_job_that_was_given_up_before(long seed) {
-    try (Run run = new Run(seed, MEMBERS.get(1), MEMBERS.get(2))) {
-      run.startMember();
-
-      run.play(true);
-
-      assertThat(run.isUpgraded()).isTrue();
-      assertThat(run.handled).hasSize(JOBS - 2);
-      assertThat(run.lost()).isSubsetOf("job 20");
-    }
-  }
-
-  @Test
-  void control_the_former_rules_lose_the_jobs_that_always_fail() {
-    try (Run run = new Run(1)) {
-      run.play(true);
-
-      assertThat(run.lost()).containsExactly("job 20", "job 60");
-    }
-  }
-
-  @Test
-  void control_the_former_rules_repeat_jobs_when_workers_join() {
-    try (Run run = new Run(1)) {
-      run.play(false);
-
-      assertThat(run.runs).hasSizeGreaterThan(JOBS);
-      assertThat(run.overlaps).isNotEmpty();
+      assertThat(run.runs).containsExactlyInAnyOrderElementsOf(run.accepted);
     }
   }
 }

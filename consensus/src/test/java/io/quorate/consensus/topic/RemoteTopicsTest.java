@@ -196,13 +196,25 @@ class RemoteTopicsTest {
   }
 
   @Test
-  void a_client_of_members_without_a_feed_receives_from_one_of_them() {
-    start().close();
-    nodes.forEach(node -> ((RaftBroker) node.service().broker()).feed().close());
-    MessageBus bus = client("later");
-    await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
+  void a_client_asks_again_while_all_members_are_still_opening_their_topics() {
+    List<SimNode<Raft>> opening =
+        ids.stream()
+            .map(id ->
+                simulation.node(
+                    id,
+                    environment -> {
+                      connect(environment);
+                      return Raft.open(environment);
+                    }))
+            .toList();
+    MessageBus bus = client("early");
     Inbox inbox = new Inbox();
-    await(bus.subscribe("t", SubscribeOptions.defaults(), inbox));
+    CompletableFuture<?> subscribed = bus.subscribe("*", SubscribeOptions.defaults(), inbox);
+    simulation.run(Duration.ofSeconds(2));
+    opening.forEach(node -> ReplicatedTopics.open(node.service(), "orders", ids));
+
+    await(subscribed);
+    await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
     publish(bus, 0, 3);
     simulation.run(Duration.ofSeconds(2));
 

@@ -260,6 +260,17 @@ class SpareHolderTest {
   }
 
   @Test
+  void trainers_leave_the_model_behind_on_a_transport_that_states_no_level() {
+    List<String> all = Stream.concat(VOTERS.stream(), TRAINERS.stream()).toList();
+    all.forEach(node -> shop.node(node).kill());
+    all.forEach(node -> shop.node(node).speaks(1, 1));
+    all.forEach(node -> shop.node(node).restart());
+    shop.run(10);
+
+    trainers_that_exit_right_after_their_job_leave_its_model_behind();
+  }
+
+  @Test
   void only_the_last_of_the_trainers_that_exit_in_turn_copies_the_model() {
     job.train(TRAINERS, 1);
     closeTrainers(List.of("n4"));

@@ -28,7 +28,7 @@ import java.util.random.RandomGenerator;
  * <p>The first answer has the field {@code window}: the bytes that the operator may have in flight.
  * Reads and writes that overlap are numbered from 0 in the field {@code sequence}. A gap in these
  * numbers ends the transfer, since a lost chunk must not be skipped. A transfer holds two chunks
- * besides its window. Releases up to 0.2.0 state no window, and ignore the numbers.
+ * besides its window.
  */
 final class BackupTransferTable {
   private static final int MAX_RUNNING = 8;

@@ -3,6 +3,8 @@ package io.quorate.core.remote;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
+import io.quorate.core.rights.ClientFacingHandler;
+import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.failure.PeerRefusedException;
 import io.quorate.core.transport.rpc.EndpointCarrier;
@@ -17,7 +19,7 @@ import java.util.concurrent.CompletableFuture;
  * <p>The probe is the single byte 255, sent to the service in question. The answer is that byte and
  * the peer's newest level.
  */
-public final class LevelProbe {
+final class LevelProbe {
   private static final byte MARK = EndpointCarrier.LEVEL_PROBE;
 
   private LevelProbe() {}
@@ -30,16 +32,57 @@ public final class LevelProbe {
   }
 
   /**
-   * Answers {@code request} and returns true if it is a probe. The handler of a {@link PeerChannel}
-   * must call this first if it has requests above the lowest level. The other handlers that call it
-   * serve 0.3.0 alone, which probes for levels 2 and 3 on an application's own transport.
+   * Answers probes, and passes everything else to {@code handler}. This also serves 0.4.0, which
+   * probes the members of a store for level 4 on an application's own transport.
    */
-  public static boolean answer(Request request) {
-    boolean isProbe = request.payload().length == 1 && request.payload()[0] == MARK;
-    if (isProbe) {
-      request.respond(new byte[] {MARK, EndpointCarrier.NEWEST_LEVEL});
+  static Handler responding(Handler handler) {
+    // The transport checks the rights of peers unless the handler has this type.
+    return handler instanceof ClientFacingHandler
+        ? new ClientFacing(handler)
+        : new Responding(handler);
+  }
+
+  private static final class ClientFacing extends Responding implements ClientFacingHandler {
+    ClientFacing(Handler handler) {
+      super(handler);
     }
-    return isProbe;
+  }
+
+  private static class Responding implements Handler {
+    private final Handler handler;
+
+    Responding(Handler handler) {
+      this.handler = handler;
+    }
+
+    @Override
+    public void onRequest(Request request) {
+      if (request.payload().length == 1 && request.payload()[0] == MARK) {
+        request.respond(new byte[] {MARK, EndpointCarrier.NEWEST_LEVEL});
+      } else {
+        handler.onRequest(request);
+      }
+    }
+
+    @Override
+    public void onMessage(NodeId from, byte[] payload) {
+      handler.onMessage(from, payload);
+    }
+
+    @Override
+    public void onConnected(NodeId peer) {
+      handler.onConnected(peer);
+    }
+
+    @Override
+    public void onDisconnected(NodeId peer) {
+      handler.onDisconnected(peer);
+    }
+
+    @Override
+    public void onWritable(NodeId peer) {
+      handler.onWritable(peer);
+    }
   }
 
   /** See {@link PeerChannel#requireLevel}. */

@@ -12,6 +12,7 @@ import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.failure.PeerRefusedException;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -45,7 +46,9 @@ public final class PeerChannel implements AutoCloseable {
     this.handler = handler;
     this.gate = new TrafficGate(environment, scope);
     this.roundTrips = RoundTripHistory.of(environment);
-    this.endpoint = transport.open(service, loop, handler);
+    this.endpoint =
+        transport.open(
+            service, loop, handler == Handler.NONE ? handler : LevelProbe.responding(handler));
   }
 
   /**
@@ -205,9 +208,9 @@ public final class PeerChannel implements AutoCloseable {
     return endpoint.maxPayloadBytes();
   }
 
-  /** See {@link Endpoint#level}. */
+  /** See {@link Endpoint#level}. A transport that states less means the lowest level. */
   public int level(NodeId peer) {
-    return endpoint.level(peer);
+    return Math.max(endpoint.level(peer), EndpointCarrier.LOWEST_LEVEL);
   }
 
   /**

@@ -189,9 +189,6 @@ public final class PeerService<Q, A> implements AutoCloseable {
   private final class RequestHandler implements Handler {
     @Override
     public void onRequest(Request request) {
-      if (LevelProbe.answer(request)) {
-        return;
-      }
       Q message;
       try {
         message = protocol.requests().decoder().apply(request.payload());

@@ -21,10 +21,7 @@ public record HealthCondition(Truth value, Reason reason, String message) {
   public enum Reason {
     /** The component has given this answer. */
     REPORTED,
-    /**
-     * The component is still reading its files. Releases up to 3244aec8 also give this reason for
-     * {@link #AWAITING_CLUSTER}.
-     */
+    /** The component is still reading its files. */
     OPENING,
     /** The component's files do not name its nodes, so it cannot open until the cluster answers. */
     AWAITING_CLUSTER,

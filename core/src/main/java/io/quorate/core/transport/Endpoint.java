@@ -1,6 +1,7 @@
 package io.quorate.core.transport;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -59,11 +60,11 @@ public interface Endpoint extends AutoCloseable {
   /**
    * The protocol version in which {@code peer} is to be written to now: the newest that both nodes
    * speak. While there is no connection, the oldest. What goes to several peers is written in the
-   * lowest of theirs, so that nodes of two releases can be mixed. This release speaks 3, as
-   * 0.3.0 does. The default, 1, means that the transport does not know the level.
+   * lowest of theirs, so that nodes of two releases can be mixed. The default is the oldest level,
+   * that of the previous release; a request that needs a newer one then asks the peer first.
    */
   default int level(NodeId peer) {
-    return 1;
+    return EndpointCarrier.LOWEST_LEVEL;
   }
 
   /**

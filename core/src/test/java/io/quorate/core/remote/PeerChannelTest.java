@@ -15,6 +15,7 @@ import io.quorate.core.sim.SimulationOptions;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.failure.PeerRefusedException;
+import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -228,7 +229,10 @@ class PeerChannelTest {
   @ParameterizedTest
   @CsvSource({"ff64, true", "ff63, false", "0164, false", "ff6400, false"})
   void only_a_well_formed_answer_to_a_probe_proves_a_level(String answer, boolean proves) {
-    CompletableFuture<Void> required = channel.requireLevel(B, 0x64, SECOND);
+    Environment b = sim.node(B).environment();
+    b.transport().open("raw", b.eventLoop("test"), recorder);
+    CompletableFuture<Void> required =
+        PeerChannel.open(a, "raw", loop, Handler.NONE).requireLevel(B, 0x64, SECOND);
     deliver();
     received.get(0).respond(HexFormat.of().parseHex(answer));
 
@@ -240,6 +244,13 @@ class PeerChannelTest {
   void another_request_of_one_byte_is_not_a_probe() {
     channel.request(B, SMALL, SECOND);
     deliver();
-    assertThat(LevelProbe.answer(received.get(0))).isFalse();
+    assertThat(received).hasSize(1);
+  }
+
+  @Test
+  void a_probe_is_answered_for_a_handler_that_knows_nothing_of_probes() {
+    assertThat(sim.await(channel.request(B, new byte[] {-1}, SECOND), MINUTE))
+        .containsExactly(-1, EndpointCarrier.NEWEST_LEVEL);
+    assertThat(received).isEmpty();
   }
 }

@@ -38,9 +38,11 @@ class PeerServiceTest {
       WireFormat.versioned(1, "text", ByteWriter::text, ByteReader::text);
   private static final Protocol<String, String> ECHO = Protocol.control(TEXT, TEXT, SECOND);
 
-  private static final Protocol<String, String> LEVEL_2 =
+  private static final int NEXT = EndpointCarrier.NEWEST_LEVEL + 1;
+
+  private static final Protocol<String, String> NEXT_LEVEL =
       new Protocol<>(
-          TEXT, TEXT, request -> new RequestKind("new", Traffic.CONTROL, SECOND).withLevel(2));
+          TEXT, TEXT, request -> new RequestKind("new", Traffic.CONTROL, SECOND).withLevel(NEXT));
 
   private final Simulation sim = Simulation.seeded(1);
   private final Environment a = speakingAllLevels(A);
@@ -52,11 +54,11 @@ class PeerServiceTest {
     b.transport().setPeer(A, SimNode.addressOf(A));
   }
 
-  /** Starts a node that also accepts lower levels, so that these tests can mix two of them. */
+  /** Starts a node that also speaks the next level, so that these tests can mix levels. */
   private Environment speakingAllLevels(NodeId id) {
     SimNode<Environment> node = sim.node(id, environment -> environment);
     node.kill();
-    node.speaks(1, EndpointCarrier.NEWEST_LEVEL);
+    node.speaks(1, NEXT);
     node.restart();
     return node.environment();
   }
@@ -150,17 +152,17 @@ class PeerServiceTest {
   }
 
   @Test
-  void a_kind_of_level_2_reaches_a_new_peer_even_before_the_handshake() {
-    open(b, "new", LEVEL_2);
-    PeerService<String, String> service = open(a, "new", LEVEL_2);
-    assertThat(service.level(B)).isEqualTo(1);
+  void a_kind_of_the_next_level_reaches_a_new_peer_even_before_the_handshake() {
+    open(b, "new", NEXT_LEVEL);
+    PeerService<String, String> service = open(a, "new", NEXT_LEVEL);
+    assertThat(service.level(B)).isEqualTo(EndpointCarrier.LOWEST_LEVEL);
 
     assertThat(sim.await(service.ask(B, "hi"), LONG).answer()).contains("a sent 2");
-    assertThat(service.level(B)).isEqualTo(EndpointCarrier.NEWEST_LEVEL);
+    assertThat(service.level(B)).isEqualTo(NEXT);
   }
 
   @Test
-  void a_kind_of_level_2_is_never_sent_to_an_older_peer() {
+  void a_kind_of_the_next_level_is_never_sent_to_an_older_peer() {
     sim.node(B).kill();
     sim.node(B).speaks(1, 1);
     sim.node(B).restart();
@@ -179,7 +181,7 @@ class PeerServiceTest {
               }
             });
 
-    Result<String> result = sim.await(open(a, "new", LEVEL_2).ask(B, "hi"), LONG);
+    Result<String> result = sim.await(open(a, "new", NEXT_LEVEL).ask(B, "hi"), LONG);
 
     assertThat(isOlder(result)).isTrue();
     assertThat(received).containsExactly("ff");
@@ -187,7 +189,7 @@ class PeerServiceTest {
 
   @Test
   void a_peer_that_is_down_or_has_not_opened_the_service_is_not_taken_for_an_older_one() {
-    PeerService<String, String> service = open(a, "new", LEVEL_2);
+    PeerService<String, String> service = open(a, "new", NEXT_LEVEL);
 
     Result<String> notOpen = sim.await(service.ask(B, "hi"), LONG);
     assertThat(notOpen).isInstanceOf(Result.NotOpen.class);
@@ -203,13 +205,13 @@ class PeerServiceTest {
     sim.node(B).kill();
     sim.node(B).speaks(1, 1);
     sim.node(B).restart();
-    open(sim.node(B).environment(), "new", LEVEL_2);
+    open(sim.node(B).environment(), "new", NEXT_LEVEL);
     PeerChannel channel = PeerChannel.open(a, "new", a.eventLoop("test"), Handler.NONE);
 
     assertThat(sim.await(channel.request(B, new byte[] {-1}, SECOND), LONG))
         .containsExactly(-1, EndpointCarrier.NEWEST_LEVEL);
-    assertThat(channel.level(B)).isEqualTo(1);
-    sim.await(channel.requireLevel(B, 2, SECOND), LONG);
+    assertThat(channel.level(B)).isEqualTo(EndpointCarrier.LOWEST_LEVEL);
+    sim.await(channel.requireLevel(B, EndpointCarrier.NEWEST_LEVEL, SECOND), LONG);
   }
 
   private static boolean isOlder(Result<String> result) {

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Learns the {@linkplain Environment#zone zones} of the other nodes of a component. A node without
- * a zone neither asks nor answers, like a node of e35e56a9 or earlier. Owned by the event loop.
+ * a zone neither asks nor answers. Owned by the event loop.
  *
  * <pre>
  * 1 byte    version, 1

@@ -25,12 +25,9 @@ import java.util.List;
  * Batch:    varint count, then each Chunk or Fetch with its varint length
  * </pre>
  *
- * <p>Release 0.3.0 asks about a deletion with kind 12, and keeps its copies if that is refused.
+ * <p>Kind 12 is no longer used.
  */
 sealed interface CheckpointMessage {
-  /** The protocol level of the kinds from 13 on. */
-  int NEW_LEVEL = 4;
-
   /** List the checkpoints. Answered by a count and the ids, then each pinned id with its holder. */
   record ListAll() implements CheckpointMessage {}
 

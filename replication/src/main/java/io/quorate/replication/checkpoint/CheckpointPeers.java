@@ -129,18 +129,6 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     return fetchedBytes.getOrDefault(id, 0L);
   }
 
-  /** Sends a message that a node of 0.3.0 does not know, and fails for such a node. */
-  CompletableFuture<ByteReader> askNewKind(NodeId peer, CheckpointMessage message) {
-    return askNewKind(peer, message, options.copyTimeout());
-  }
-
-  CompletableFuture<ByteReader> askNewKind(
-      NodeId peer, CheckpointMessage message, Duration timeout) {
-    return channel
-        .requireLevel(peer, CheckpointMessage.NEW_LEVEL, timeout)
-        .thenCompose(understood -> ask(peer, message, timeout));
-  }
-
   /** Copies {@code info}, which is on this node, to {@code peer}. */
   CompletableFuture<Void> push(NodeId peer, CheckpointInfo info) {
     Push push = new Push(peer, info);
@@ -196,13 +184,13 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   /** The manifest of {@code id} on {@code peer}. */
   CompletableFuture<CheckpointInfo> describe(NodeId peer, CheckpointId id) {
-    return ask(peer, new CheckpointMessage.Describe(id), options.copyTimeout())
+    return ask(peer, new CheckpointMessage.Describe(id))
         .thenApply(ManifestCodec.INSTANCE::read);
   }
 
   /** Deletes {@code info} on {@code peer}, even if it is pinned. */
   CompletableFuture<Void> delete(NodeId peer, CheckpointInfo info) {
-    return ask(peer, new CheckpointMessage.Delete(info), options.copyTimeout()).thenRun(() -> {});
+    return ask(peer, new CheckpointMessage.Delete(info)).thenRun(() -> {});
   }
 
   /** Returns whether a fetch has failed because the copy is not as its manifest says. */
@@ -221,14 +209,14 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     receivedNanos.values().removeIf(nanos -> scope.nowNanos() - nanos > timeoutNanos);
   }
 
-  /** Pins {@code id} on {@code peer} if it is pinned here. Release 4aa5a810 refuses that. */
+  /** Pins {@code id} on {@code peer} if it is pinned here. */
   CompletableFuture<Void> copyPin(NodeId peer, CheckpointId id) {
     return onDisk(() -> files.pinOf(id))
         .thenCompose(
             holder ->
                 holder.isEmpty()
                     ? CompletableFuture.completedFuture(null)
-                    : ask(peer, new CheckpointMessage.Pin(id, holder.get()), options.copyTimeout())
+                    : ask(peer, new CheckpointMessage.Pin(id, holder.get()))
                         .thenRun(() -> {}));
   }
 
@@ -239,7 +227,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
             isPinned ->
                 isPinned
                     ? CompletableFuture.completedFuture(null)
-                    : ask(peer, unpin, options.copyTimeout()).thenRun(() -> {}));
+                    : ask(peer, unpin).thenRun(() -> {}));
   }
 
   private CompletableFuture<CheckpointInfo> fetchNow(NodeId peer, CheckpointId id) {
@@ -261,7 +249,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   /** Which checkpoints {@code peer} has, newest first. */
   CompletableFuture<CheckpointHolderSurvey.Listed> list(NodeId peer) {
-    return ask(peer, new CheckpointMessage.ListAll(), options.copyTimeout())
+    return ask(peer, new CheckpointMessage.ListAll())
         .thenApply(CheckpointHolderSurvey.Listed::read)
         .thenApply(
             listed -> {
@@ -275,13 +263,13 @@ final class CheckpointPeers implements Handler, AutoCloseable {
    * not answer.
    */
   CompletableFuture<Boolean> isSpare(NodeId peer) {
-    return ask(peer, new CheckpointMessage.IsSpare(), options.copyTimeout())
+    return ask(peer, new CheckpointMessage.IsSpare())
         .thenApply(ByteReader::bool);
   }
 
   /** Sends {@code message} to {@code peer}; completes with whether it was carried out. */
   CompletableFuture<Boolean> tell(NodeId peer, CheckpointMessage message) {
-    return ask(peer, message, options.copyTimeout()).handle((done, failure) -> failure == null);
+    return ask(peer, message).handle((done, failure) -> failure == null);
   }
 
   @Override
@@ -443,11 +431,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     }
 
     CompletableFuture<Void> run() {
-      // Release 0.3.0 needs a request for each shard.
       boolean batches =
-          channel.level(peer) >= CheckpointMessage.NEW_LEVEL
-              && channel.maxPayloadBytes() - chunkBytes
-                  >= CheckpointMessage.Batch.MAX_OVERHEAD_BYTES;
+          channel.maxPayloadBytes() - chunkBytes >= CheckpointMessage.Batch.MAX_OVERHEAD_BYTES;
       return RangeCopy.ofFiles(environment, scope, peer, () -> channel.isCrowded(peer))
           .run(layout.ranges(batches ? CheckpointMessage.Batch.MAX_PARTS : 1), this);
     }
@@ -511,6 +496,10 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     public boolean resumes(RangeCopy.Gap gap) {
       return !closed && gap.isTransient(StoreCallRunner.nanosOf(options.copyTimeout()));
     }
+  }
+
+  CompletableFuture<ByteReader> ask(NodeId peer, CheckpointMessage message) {
+    return ask(peer, message, options.copyTimeout());
   }
 
   CompletableFuture<ByteReader> ask(NodeId peer, CheckpointMessage message, Duration timeout) {

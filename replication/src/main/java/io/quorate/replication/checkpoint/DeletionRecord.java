@@ -10,7 +10,6 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
-import io.quorate.core.remote.Result;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
@@ -231,20 +230,14 @@ final class DeletionRecord implements AutoCloseable {
 
   private CompletableFuture<Void> ask(CheckpointPeers peers, NodeId node, CheckpointMessage asked) {
     return peers
-        .askNewKind(node, asked)
+        .ask(node, asked)
         .thenAcceptAsync(
             answer -> {
               if (answer.remaining() > 0) {
                 learn(answer.varint(), answer.bytes(answer.remaining()));
               }
             },
-            scope)
-        .exceptionallyCompose(
-            // Release 0.3.0 records no deletions.
-            failure ->
-                Result.ofFailure(failure) instanceof Result.NotOpen<?> absent && absent.isOlder()
-                    ? CompletableFuture.allOf()
-                    : CompletableFuture.failedFuture(failure));
+            scope);
   }
 
   /** Answers {@link CheckpointMessage.Deletions}. */

@@ -183,7 +183,7 @@ final class LastCheckpointHandoff {
   private CompletableFuture<Void> offer(
       NodeId node, CheckpointId id, TransferStallDetector detector) {
     return peers
-        .askNewKind(node, new CheckpointMessage.Keep(id, holders.size() + 1), STALL)
+        .ask(node, new CheckpointMessage.Keep(id, holders.size() + 1), STALL)
         .thenComposeAsync(
             answer -> {
               if (answer.bool()) {

@@ -45,8 +45,8 @@ import org.slf4j.LoggerFactory;
  * event loop.
  *
  * <p>A leaving node has missed its handoff once it has not answered for a few seconds: it is dead,
- * has not opened the component, or runs release 4aa5a810, which lacks this service. A node that
- * reports that it is still reading its files is awaited.
+ * or has not opened the component. A node that reports that it is still reading its files is
+ * awaited.
  *
  * <pre>
  * 1 byte    version, 1
@@ -62,7 +62,6 @@ public final class DecommissionProtocol implements AutoCloseable {
   private static final int FINISHED = 1;
   private static final int FAILED = 2;
 
-  /** Nodes of 0f55ed9e read this as a failure, and ask again. */
   private static final int IMPOSSIBLE = 3;
 
   private static final int MAX_REASON = 500;

@@ -45,7 +45,7 @@ final class MemberListExchange implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(MemberListExchange.class);
   private static final int VERSION = 1;
 
-  /** Serves 0.3.0 alone, which refuses deletions of mergeable values without this flag. */
+  /** Serves 0.4.0 alone, which misreads what follows if the features lose their place. */
   private static final int DELETIONS = 1;
 
   private static final WireFormat<Statement> FORMAT =

@@ -34,8 +34,7 @@ import org.slf4j.LoggerFactory;
  * loop.
  *
  * <p>Messages wait for the node's budget, and the surplus is left to repair. An empty request
- * follows each batch, and its answer is the receipt. Releases before 0.2.0 refuse that request, so
- * their share of the budget does not grow.
+ * follows each batch, and its answer is the receipt.
  *
  * <p>A message has a version byte, then for each cell its key as a block and the cell.
  */

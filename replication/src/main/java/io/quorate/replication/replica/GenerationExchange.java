@@ -52,7 +52,7 @@ final class GenerationExchange implements AutoCloseable {
   private final LongSupplier changes;
   private final PeerService<Long, Answer> peers;
 
-  /** Peers that know this directory as the latest, or that run release e35e56a9 or earlier. */
+  /** Peers that know this directory as the latest. */
   private final Set<NodeId> settled = new TreeSet<>();
 
   /** The highest generation of this node that a peer has reported. */
@@ -98,8 +98,7 @@ final class GenerationExchange implements AutoCloseable {
 
   /**
    * Records a generation of {@code peer} that no copy of its directory from before this call has,
-   * unless the data of that copy is current. A peer with a full disk, or of 0.3.0, does not
-   * advance.
+   * unless the data of that copy is current. A peer with a full disk does not advance.
    */
   CompletableFuture<Void> outdateCopiesOf(NodeId peer) {
     return ask(peer, false)
@@ -114,7 +113,7 @@ final class GenerationExchange implements AutoCloseable {
     return settled.contains(peer) ? generations.durable() : generations.first();
   }
 
-  /** A peer lacks the service before it has opened the store, and in releases up to e35e56a9. */
+  /** A peer lacks the service before it has opened the store. */
   private CompletableFuture<Boolean> ask(NodeId peer, boolean hasOpened) {
     long first = generations.first();
     return peers

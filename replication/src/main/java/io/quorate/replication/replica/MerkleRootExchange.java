@@ -21,9 +21,8 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Compares the roots of all trees that two replicas share, in one request. Nodes of releases up to
- * 8c4e70f lack this service: they are asked about one tree after the other. Runs on the table's
- * event loop.
+ * Compares the roots of all trees that two replicas share, in one request. A replica that lacks
+ * this service is asked about one tree after the other. Runs on the table's event loop.
  */
 final class MerkleRootExchange implements AutoCloseable {
   private static final Protocol<RepairMessage.Groups, RepairMessage> PROTOCOL =

@@ -87,10 +87,14 @@ final class OrphanedKeyHandoff implements AutoCloseable {
 
   /**
    * Completes once each stray is durable on one of its replicas; repair brings it to the others.
-   *
-   * @return the replicas without this service for which keys remain here; empty if none remain
+   * Refused while a stray remains here alone.
    */
-  CompletableFuture<List<NodeId>> give() {
+  CompletableFuture<Void> give() {
+    return tryToGive().thenAccept(OrphanedKeyHandoff::refuseFor);
+  }
+
+  /** As {@link #give}, but completes with the reason if no replica has opened the store. */
+  CompletableFuture<Optional<String>> tryToGive() {
     if (!table.isSummarized()) {
       return CompletableFuture.failedFuture(new RefusedException(CellTable.NOT_SUMMARIZED));
     }
@@ -105,21 +109,22 @@ final class OrphanedKeyHandoff implements AutoCloseable {
     return give(Stream.concat(table.sets().stream(), table.straySets().stream())
             .filter(set -> !othersIn(set).isEmpty())
             .toList())
-        .thenCompose(this::explain)
-        .thenAccept(reason -> {
-          if (reason.isPresent()) {
-            throw new RefusedException(reason.get());
-          }
-        });
+        .thenAccept(OrphanedKeyHandoff::refuseFor);
+  }
+
+  private static void refuseFor(Optional<String> reason) {
+    if (reason.isPresent()) {
+      throw new RefusedException(reason.get());
+    }
   }
 
   /** The reason why {@code replicas} lack this service; empty if there are no such replicas. */
-  CompletableFuture<Optional<String>> explain(List<NodeId> replicas) {
+  private CompletableFuture<Optional<String>> explain(List<NodeId> replicas) {
     return FutureCombinators.values(replicas.stream().map(this::explain).toList())
         .thenApply(reasons -> reasons.stream().reduce((first, next) -> first + "; " + next));
   }
 
-  /** All releases open the repair service with the store, and refuse an empty request to it. */
+  /** The repair service opens with the store, and refuses an empty request. */
   private CompletableFuture<String> explain(NodeId peer) {
     return replica
         .channel
@@ -139,7 +144,7 @@ final class OrphanedKeyHandoff implements AutoCloseable {
     return set.stream().filter(node -> !node.equals(replica.environment.self())).toList();
   }
 
-  private CompletableFuture<List<NodeId>> give(List<List<NodeId>> sets) {
+  private CompletableFuture<Optional<String>> give(List<List<NodeId>> sets) {
     List<List<NodeId>> left = new ArrayList<>(sets);
     Map<NodeId, Throwable> failures = new TreeMap<>();
     CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
@@ -152,13 +157,22 @@ final class OrphanedKeyHandoff implements AutoCloseable {
         // One refused set fails all sets of that owner. Another owner may have taken it since.
         return give(left);
       }
-      left.forEach(set -> requireOlder(othersIn(set), failures));
-      return CompletableFuture.completedFuture(
-          left.stream()
-              .flatMap(set -> othersIn(set).stream())
-              .filter(owner -> lacksService(failures.get(owner)))
-              .distinct()
-              .toList());
+      List<NodeId> owners =
+          left.stream().flatMap(set -> othersIn(set).stream()).distinct().toList();
+      if (left.isEmpty()
+          || (!owners.isEmpty()
+              && owners.stream().allMatch(its -> lacksService(failures.get(its))))) {
+        return explain(owners);
+      }
+      throw new RefusedException(
+          "none of "
+              + owners
+              + " has taken the keys: "
+              + owners.stream()
+                  .map(failures::get)
+                  .map(FailureInspector::reason)
+                  .distinct()
+                  .toList());
     });
   }
 
@@ -180,18 +194,6 @@ final class OrphanedKeyHandoff implements AutoCloseable {
 
   private static boolean lacksService(Throwable failure) {
     return Result.ofFailure(failure) instanceof Result.NotOpen;
-  }
-
-  /** Replicas of release 4aa5a810 take no strays, and must not block a change. */
-  private static void requireOlder(List<NodeId> set, Map<NodeId, Throwable> failures) {
-    long older = set.stream().filter(its -> lacksService(failures.get(its))).count();
-    if (2 * older <= set.size()) {
-      throw new RefusedException(
-          "none of "
-              + set
-              + " has taken the keys: "
-              + set.stream().map(failures::get).map(FailureInspector::reason).distinct().toList());
-    }
   }
 
   @Override

@@ -408,14 +408,13 @@ public final class Repair implements AutoCloseable {
    * Completes once the keys that belong to other replicas are on one of them; see {@link OrphanedKeyHandoff}.
    */
   public CompletableFuture<Void> giveStrays() {
-    return strays.give().thenRun(() -> {});
+    return strays.give();
   }
 
   /** As {@link #giveStrays}, for a node that leaves: fails if any key remains here alone. */
   public CompletableFuture<Void> handOff() {
     return strays
-        .give()
-        .thenCompose(strays::explain)
+        .tryToGive()
         .thenAccept(
             reason -> {
               if (reason.isPresent()) {

@@ -31,7 +31,7 @@ import java.util.List;
  * Shared    (13) serving (1), used (1), floor (8), count, then of each group its set, keys (varint)
  *                and bytes (varint)
  * SharedRoots (14) serving (1), used (1), floor (8), count, then of each set its nodes and root (8)
- * Leaves    (15) as 3, and asks for sizes; releases before 0.2.0 refuse this kind
+ * Leaves    (15) as 3, and asks for sizes
  * Versions  (16) as 8, with the size of the cell (varint) after each tag
  * </pre>
  */

@@ -80,6 +80,29 @@ class PlacementChangeTest {
   }
 
   @Test
+  void a_former_replica_gives_its_keys_even_if_no_replica_had_the_store_open_at_first() {
+    try (QuorumCluster cluster = QuorumCluster.changing(2, 4, 4).ready()) {
+      cluster.isolate(3);
+      cluster.put(3, "key", "only on n4", Consistency.ONE);
+      cluster.run(1_000);
+      cluster.nodes.get(3).kill();
+      cluster.heal();
+      cluster.change(1, PlacementChange.remove(N4));
+      List.of(0, 1, 2).forEach(node -> cluster.store(node).close());
+      cluster.run(1_000);
+      cluster.nodes.get(3).restart();
+      cluster.run(10_000);
+
+      List.of(0, 1, 2).forEach(node -> cluster.nodes.get(node).kill());
+      List.of(0, 1, 2).forEach(node -> cluster.nodes.get(node).restart());
+      cluster.run(60_000);
+
+      assertThat(cluster.status(3).keys()).isZero();
+      assertThat(cluster.get(0, "key", Consistency.ALL).value()).contains("only on n4");
+    }
+  }
+
+  @Test
   void a_quorum_of_an_earlier_placement_answers_no_read() {
     try (QuorumCluster cluster = QuorumCluster.changing(3, 6, 3).ready()) {
       List<NodeId> ids = cluster.ids;

@@ -223,13 +223,10 @@ final class TopicCommands {
       ReportedComponent part = bus.find(session());
       Report plan = resend(part, false);
       List<Report> targets = plan.reports("targets");
-      String receivers =
-          plan.flag("onlyFailedGroups")
-              ? "Only the groups that failed receive them."
-              : "All groups of these topics receive them, since a member may run 0.3.0.";
       if (targets.isEmpty()) {
         out.say(topic + " has no dead letters that have not been sent again.");
-      } else if (confirm("Publish " + text(targets) + " again. " + receivers)) {
+      } else if (confirm(
+          "Publish " + text(targets) + " again. Only the groups that failed receive them.")) {
         out.say("Done: " + text(resend(part, true).reports("targets")) + ".");
       }
       return Main.DONE;

@@ -31,14 +31,7 @@ record TopicFindings(List<HealthFinding> problems, List<String> warnings) {
   }
 
   private void add(String bus, Report report) {
-    List<Report> topics = report.reports("topics");
-    if (report.flag("awaitsUpgrade") && !topics.isEmpty()) {
-      warnings.add(
-          "The topics "
-              + bus
-              + " may still drop failed and unread messages, until all members run 0.4.0.");
-    }
-    topics.forEach(topic -> addTopic(bus, topic));
+    report.reports("topics").forEach(topic -> addTopic(bus, topic));
   }
 
   private void addTopic(String bus, Report topic) {

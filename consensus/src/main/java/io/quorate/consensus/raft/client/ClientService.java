@@ -12,7 +12,6 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.identity.Identity;
-import io.quorate.core.remote.LevelProbe;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.transport.Request;
@@ -43,7 +42,7 @@ import java.util.function.Consumer;
  *        11, 12: see {@code OutcomeRequestClient}
  * </pre>
  *
- * <p>An answer has the same kind as its request. Nodes of {@code fd33471} have no such service.
+ * <p>An answer has the same kind as its request.
  *
  * <p>If the digest is not that of the member's own roster, the member also sends a one-way message
  * of version 1 and kind 4, and the client asks again. So clients need not poll for changes.
@@ -269,9 +268,6 @@ public final class ClientService {
   }
 
   private void requested(Request request) {
-    if (LevelProbe.answer(request)) {
-      return;
-    }
     Server groups = server;
     try {
       ByteReader in = new ByteReader(request.payload());

@@ -36,7 +36,7 @@ public final class NodeQueryClient {
     return request(node, ClientService.HOSTS, group).thenApply(GroupRoster::read);
   }
 
-  /** The state of the group on {@code node}; nodes of {@code 4aa5a810} and earlier refuse this. */
+  /** The state of the group on {@code node}. */
   public CompletableFuture<GroupReplicaReport> state(long group, NodeId node) {
     return request(node, ClientService.STATE, group).thenApply(GroupReplicaReport::read);
   }

@@ -19,7 +19,7 @@ import java.util.concurrent.CompletableFuture;
  * RequestBundleService}. Owned by the loop of Raft.
  */
 final class ReadBundler {
-  /** The time without bundles after a refusal, for example by a member of an earlier release. */
+  /** The time without bundles after a refusal. */
   private static final long PAUSE_NANOS = 10_000_000_000L;
 
   /** Answers arrive together, so a larger bundle would delay its first read on a slow link. */

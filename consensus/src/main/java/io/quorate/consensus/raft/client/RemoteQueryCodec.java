@@ -36,7 +36,6 @@ public final class RemoteQueryCodec {
   private static final int ANSWERED = 0;
   private static final int NOT_ANSWERED = 1;
 
-  /** Releases up to 0f55ed9e read this as {@link #NOT_ANSWERED}. */
   private static final int NO_RIGHT = 2;
 
   private static final int MAX_REASON_BYTES = 1_000;

@@ -15,7 +15,6 @@ import java.util.function.Consumer;
 
 /**
  * Carries several requests of the {@link ClientService}, and their answers, in one message each.
- * Nodes up to 0f55ed9e have no such service, and refuse a bundle.
  *
  * <pre>
  * request  int8 version 1 | varint count | block*

@@ -9,8 +9,7 @@ import java.util.SortedSet;
  * @param index the index of the configuration
  * @param changing whether a change is in progress
  * @param ready the members that can vote now: the leader, voters that answer and count with their
- *     present directory, and learners that answer and have nearly all committed entries. Leaders of
- *     earlier releases name no voters.
+ *     present directory, and learners that answer and have nearly all committed entries.
  */
 public record MemberView(
     long index, boolean changing, Electorate members, SortedSet<NodeId> ready) {}

@@ -18,7 +18,7 @@ import java.util.TreeMap;
  *
  * <p>A message has {@link #GROUP}, the id of its group, and a byte for its kind. A question has
  * nothing more, an offer has the sender's zone as text, and an {@link ChainEnvelope} is followed by
- * the leader's message. Releases up to 0f55ed9e ignore the question, and so join no chain.
+ * the leader's message.
  */
 final class ChainRouter {
   /** The group id of these messages; those of groups are not negative. */

@@ -46,7 +46,7 @@ final class FullDiskTracker {
       informed = Optional.of(leader);
       nextReportNanos = nowNanos() + PERIOD.toNanos();
       byte[] report = ClientService.header(ClientService.FULL, groupId).toByteArray();
-      // Leaders of releases up to 8c4e70f refuse it, and a lost report is repeated.
+      // A lost report is repeated.
       ClientService.of(environment)
           .channel()
           .request(leader, report, PERIOD)

@@ -14,7 +14,7 @@ import java.util.function.Supplier;
  * the message sees its bytes arrive, and notifies the sender, which gets no answers meanwhile.
  * Owned by the host's loop.
  *
- * <p>A notice consists of {@link #NOTICE}. Releases up to 0f55ed9e ignore it.
+ * <p>A notice consists of {@link #NOTICE}.
  */
 final class SlowLinkMonitor {
   /** The group id of notices; those of groups are not negative. */

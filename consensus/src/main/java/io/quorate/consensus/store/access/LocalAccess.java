@@ -27,7 +27,6 @@ import io.quorate.core.lsm.ByteTree;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -254,8 +253,8 @@ public final class LocalAccess implements StoreAccess {
   }
 
   @Override
-  public CompletableFuture<Optional<IndexAges>> indexAges() {
-    return node.read(replica -> Optional.of(replica.indexAges().inSameProcess()), Read.LOCAL);
+  public CompletableFuture<IndexAges> indexAges() {
+    return node.read(replica -> replica.indexAges().inSameProcess(), Read.LOCAL);
   }
 
   @Override

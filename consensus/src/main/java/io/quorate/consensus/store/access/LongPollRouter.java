@@ -6,7 +6,6 @@ import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
-import io.quorate.core.remote.Result;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -41,10 +40,7 @@ final class LongPollRouter {
     return router.groupId();
   }
 
-  /**
-   * Sends a request; tries each member once while they refuse. If all do, and one runs release
-   * 8c4e70f or earlier, fails with the cause of a {@link Result.NotOpen}.
-   */
+  /** Sends a request; tries each member once while they refuse. */
   CompletableFuture<byte[]> request(byte[] payload, Duration timeout) {
     return request(new Call(payload, timeout, host -> {}));
   }
@@ -66,7 +62,7 @@ final class LongPollRouter {
       pending.add(answer);
       attempts = router.members().size();
     }
-    request(call, attempts, null, answer);
+    request(call, attempts, answer);
     return answer;
   }
 
@@ -74,9 +70,7 @@ final class LongPollRouter {
     return new RaftStoppedException("the store's client is closed", null);
   }
 
-  /** {@code noService} is the refusal of a member of 8c4e70f or earlier; null if there was none. */
-  private void request(
-      Call call, int attempts, Throwable noService, CompletableFuture<byte[]> answer) {
+  private void request(Call call, int attempts, CompletableFuture<byte[]> answer) {
     NodeId host = host();
     CompletableFuture<byte[]> request =
         call.timeout().compareTo(StoreService.AT_ONCE) > 0
@@ -93,13 +87,10 @@ final class LongPollRouter {
       }
       leave(host);
       Throwable cause = FailureInspector.cause(error);
-      Throwable earlier = Result.ofFailure(cause) instanceof Result.NotOpen ? cause : noService;
-      if (!(cause instanceof RefusedException)) {
-        answer.completeExceptionally(cause);
-      } else if (attempts > 1) {
-        request(call, attempts - 1, earlier, answer);
+      if (cause instanceof RefusedException && attempts > 1) {
+        request(call, attempts - 1, answer);
       } else {
-        answer.completeExceptionally(earlier != null ? earlier : cause);
+        answer.completeExceptionally(cause);
       }
     });
     answer.whenComplete((bytes, error) -> {

@@ -25,7 +25,6 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -222,16 +221,14 @@ public final class RemoteAccess implements StoreAccess {
   }
 
   @Override
-  public CompletableFuture<Optional<IndexAges>> indexAges() {
+  public CompletableFuture<IndexAges> indexAges() {
     ByteWriter request = StoreService.header(StoreService.LOG, pollRouter.group()).bool(true);
     return pollRouter
         .request(request.toByteArray(), StoreService.AT_ONCE)
         .thenApply(bytes -> {
           ByteReader in = new ByteReader(bytes);
           in.varint();
-          // Members of 0.3.0 answer with the identity alone. The next release deletes this
-          // case.
-          return in.remaining() == 0 ? Optional.empty() : Optional.of(IndexAges.read(in));
+          return IndexAges.read(in);
         });
   }
 

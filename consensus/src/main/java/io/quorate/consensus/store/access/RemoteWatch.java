@@ -22,8 +22,7 @@ import java.util.concurrent.Executor;
 
 /**
  * Queries the members of a store for changes, one page after another. A member answers when there
- * are some. Members of earlier releases answer at once, and are polled; so is a member at which too
- * many watchers of this process wait already.
+ * are some. A member at which too many watchers of this process wait already is polled instead.
  */
 final class RemoteWatch implements Registration {
   /** The interval of queries to a member that is busy with other keys. */

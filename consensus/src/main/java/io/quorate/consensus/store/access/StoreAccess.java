@@ -2,6 +2,7 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.state.CounterAddition;
 import io.quorate.consensus.store.state.IndexAges;
 import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.consensus.store.state.KeyFilter;
@@ -18,7 +19,6 @@ import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -75,6 +75,11 @@ public interface StoreAccess extends AutoCloseable {
    */
   boolean allowsAdditions();
 
+  /** Submits {@link CounterAddition#LEVEL_RECORD}, whose key no view may change. */
+  default CompletableFuture<StoreResult> recordLevel() {
+    return submitInternally(CounterAddition.LEVEL_RECORD);
+  }
+
   /** Returns whether commands that this process has submitted still wait for their results. */
   boolean hasPendingCommands();
 
@@ -96,8 +101,8 @@ public interface StoreAccess extends AutoCloseable {
   /** The index of a recent command of this process that was acknowledged; 0 if there is none. */
   long acknowledgedIndex();
 
-  /** The ages of a replica's indexes; empty if the member that was asked runs 0.3.0. */
-  CompletableFuture<Optional<IndexAges>> indexAges();
+  /** The ages of a replica's indexes. */
+  CompletableFuture<IndexAges> indexAges();
 
   /** A value that is equal for one key of one store, through whichever view. */
   default Object identityOf(byte[] key) {

@@ -58,8 +58,7 @@ public final class StoreQueries {
         .indexAges()
         .thenApply(ages -> {
           long elapsedNanos = access.environment().clock().monotonicNanos() - calledNanos;
-          return ages.map(its -> watchStart(its, known, elapsedNanos))
-              .orElse(new WatchStart(presentIndex + 1, false));
+          return watchStart(ages, known, elapsedNanos);
         });
   }
 

@@ -53,7 +53,6 @@ public final class StoreRequestHandler {
   private final StoreMachine machine;
   private final StoreService service;
   private final Scope scope;
-  private final StoreLevelRecorder level;
   private final LockHandoverHandler handovers;
 
   /** Turns that wait at a leader, with that leader. */
@@ -81,7 +80,6 @@ public final class StoreRequestHandler {
             machine.replica().environment().eventLoop(StoreService.LOOP),
             machine.replica().environment().clock(),
             "store");
-    this.level = new StoreLevelRecorder(node, machine, service.channel(), scope);
     this.handovers = new LockHandoverHandler(id, node, service.channel(), scope);
   }
 
@@ -211,9 +209,6 @@ public final class StoreRequestHandler {
       // The caller's attempt to write will fail with the reason.
       caller.answer(TurnReply.of(TurnRequest.Answer.COMPETE));
     } else if (status.role() == Role.LEADER) {
-      if (turn.shortcut() == TurnRequest.Answer.ADD) {
-        level.record();
-      }
       withState(
           replica -> replica.waitQueues().join(turn, caller, replica.records(), scope.nowNanos()),
           () -> caller.answer(TurnReply.of(TurnRequest.Answer.COMPETE)));

@@ -11,7 +11,6 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lifecycle.Scope;
-import io.quorate.core.remote.LevelProbe;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.rights.ClientFacingHandler;
 import io.quorate.core.rights.PeerAuthorizer;
@@ -34,7 +33,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * 8      id of the group
  * rest   1 to 4: a {@link TurnRequest}; 5: the identity of the log that the caller knows and 1, or 0; the
  *        first index wanted; the keys as in {@link StoreQueryCodec}; 6: nothing, or the byte 1
- *        to ask for ages too, which 0.3.0 ignores; 7, 8: the key and a {@link ReleasedValue}
+ *        to ask for ages too; 7, 8: the key and a {@link ReleasedValue}
  *
  * n      1, 2: a {@link TurnReply}; 3, 4: nothing; 7, 8: whether the lock was taken over
  * n      5: the identity of the log, the changes as in {@link StoreQueryCodec}; 6: the identity, and
@@ -124,9 +123,6 @@ public final class StoreService {
   }
 
   private void requested(Request request) {
-    if (LevelProbe.answer(request)) {
-      return;
-    }
     try {
       ByteReader in = new ByteReader(request.payload());
       int version = in.uint8();

@@ -20,7 +20,6 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.ReplyFuture;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
@@ -187,7 +186,7 @@ public final class ViewAccess implements StoreAccess {
   }
 
   @Override
-  public CompletableFuture<Optional<IndexAges>> indexAges() {
+  public CompletableFuture<IndexAges> indexAges() {
     return store.indexAges();
   }
 
@@ -199,6 +198,11 @@ public final class ViewAccess implements StoreAccess {
   @Override
   public CompletableFuture<Boolean> handOver(byte[] key, ReleasedValue released) {
     return store.handOver(full(key), released);
+  }
+
+  @Override
+  public CompletableFuture<StoreResult> recordLevel() {
+    return store.recordLevel();
   }
 
   @Override

@@ -23,8 +23,8 @@ import java.util.function.Function;
 /**
  * Waits in the queue for a resource, then acquires it. State is owned by the scope.
  *
- * <p>While the leader runs a release without wait queues, callers compete: each tries again when a
- * key of the resource is deleted.
+ * <p>While no leader keeps a queue for them, callers compete: each tries again when a key of the
+ * resource is deleted.
  */
 public final class LockAcquisition<T extends Registration> implements StoreAccess.PageReader {
   private static final long RESUME_NANOS = 1_000_000_000;

@@ -11,8 +11,8 @@ import java.util.OptionalLong;
  * Adds {@code amount} to a counter whose value is between {@code lowest} and {@code highest},
  * inclusive. The sum wraps around: the sender excludes overflow through the range.
  *
- * <p>0.3.0 cannot apply an addition. The first one in a log is {@link #LEVEL_RECORD}, which the
- * leader submits once all members support additions.
+ * <p>The first addition in a log marks the place from which its snapshots state that level. A
+ * leader of 0.4.0 accepts only {@link #LEVEL_RECORD} as the first one.
  */
 public record CounterAddition(long amount, long lowest, long highest) {
   /** The three numbers, in the order of the components. */

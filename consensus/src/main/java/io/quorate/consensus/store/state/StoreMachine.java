@@ -21,7 +21,6 @@ import io.quorate.core.rights.RequiredRight;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -53,7 +52,7 @@ public final class StoreMachine
   private RecordTable records = new HeapRecordTable(Optional.empty());
 
   /** Kept by the leader, and no part of the replicated state. */
-  private final WaitQueues waitQueues = new WaitQueues(this::allowsAdditions);
+  private final WaitQueues waitQueues = new WaitQueues();
 
   /**
    * The space that a snapshot would free although the log has hardly grown. On disk, each expiry
@@ -277,21 +276,7 @@ public final class StoreMachine
 
   @Override
   public byte[] forLog(byte[] command, long leadersLogId) {
-    return mustWait(command) ? StoreCommand.VOID : StoreCommand.forLog(command, leadersLogId);
-  }
-
-  /**
-   * Returns whether {@code command} is an addition before the level is recorded, or to a counter
-   * that a client of 0.3.0 is about to read and write, which would never succeed among additions.
-   */
-  private boolean mustWait(byte[] command) {
-    byte[] counter = StoreCommand.counterOf(command);
-    if (counter == null) {
-      return false;
-    }
-    return allowsAdditions
-        ? waitQueues.isReservedForWrite(CounterAddition.lineOf(counter))
-        : !Arrays.equals(command, StoreCommand.CODEC.encode(CounterAddition.LEVEL_RECORD));
+    return StoreCommand.forLog(command, leadersLogId);
   }
 
   @Override

@@ -35,9 +35,7 @@ public record TurnRequest(
     TAKEN,
     /** No leader is known, or the leader has changed: repeat the request. */
     AGAIN,
-    /**
-     * No line is kept, because the leader runs an older release: compete with the other callers.
-     */
+    /** No line is kept, as on a replica that has stopped: compete with the other callers. */
     COMPETE,
     /** As {@link #GO}, and the log allows a {@link CounterAddition}. */
     ADD,
@@ -68,9 +66,7 @@ public record TurnRequest(
     return new TurnRequest(newResource, capacity, size, id, waitedNanos, patient, shortcut);
   }
 
-  /**
-   * Encodes this request behind {@code out}. 0.3.0 ignores the shortcut, and does not forward it.
-   */
+  /** Encodes this request behind {@code out}. */
   public byte[] request(ByteWriter out) {
     out.bool(resource.whole()).block(resource.bytes()).varint(capacity).varint(size);
     out.int64(id).varint(waitedNanos).bool(patient);

@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
@@ -52,7 +51,6 @@ public final class WaitQueues {
   /** Lines that wait for a caller which may be gone: it has its turn, or needs several keys. */
   private final Set<Line> polled = new LinkedHashSet<>();
 
-  private final BooleanSupplier allowsAdditions;
   private long numbers;
 
   /** True if there are no lines; read without a lock for each command. */
@@ -142,11 +140,6 @@ public final class WaitQueues {
     }
   }
 
-  /** Creates queues that answer {@link Answer#ADD} only while {@code allowsAdditions} is true. */
-  public WaitQueues(BooleanSupplier allowsAdditions) {
-    this.allowsAdditions = allowsAdditions;
-  }
-
   public boolean isEmpty() {
     return empty;
   }
@@ -155,12 +148,6 @@ public final class WaitQueues {
   public synchronized int waiting(KeyFilter resource) {
     Line line = lines.first(resource);
     return line == null ? 0 : line.waiting.size();
-  }
-
-  /** Returns whether a caller has the turn for {@code counter}, and will not use an addition. */
-  synchronized boolean isReservedForWrite(KeyFilter counter) {
-    Line line = lines.first(counter);
-    return line != null && line.grants.stream().anyMatch(grant -> grant.answer == Answer.GO);
   }
 
   /** Adds a caller to its line, or updates the request of a caller that is in the line. */
@@ -309,7 +296,7 @@ public final class WaitQueues {
 
   private void grant(Line line, Waiting next, long nowNanos) {
     Answer shortcut = next.turn.shortcut();
-    Answer answer = shortcut == Answer.ADD && allowsAdditions.getAsBoolean() ? shortcut : Answer.GO;
+    Answer answer = shortcut == Answer.ADD ? shortcut : Answer.GO;
     line.remove(next);
     line.grants.add(new Grant(next.turn, nowNanos, answer, written -> {}));
     boolean handsOver = shortcut == Answer.TAKE_OVER && line.hasSuccessor();

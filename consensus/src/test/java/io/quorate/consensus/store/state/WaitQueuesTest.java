@@ -14,7 +14,7 @@ class WaitQueuesTest {
   private static final KeyFilter LOCK = new KeyFilter(bytes("lock"), true);
   private static final KeyFilter PERMITS = new KeyFilter(bytes("permit/"), false);
 
-  private final WaitQueues waitQueues = new WaitQueues(() -> false);
+  private final WaitQueues waitQueues = new WaitQueues();
   private final RecordTable records = new HeapRecordTable(Optional.empty());
   private final List<String> told = new ArrayList<>();
   private final Set<Long> gone = new HashSet<>();

@@ -109,7 +109,7 @@ public final class SimNode<T> {
    * Which protocol versions the release speaks that is started next, as real nodes tell each other:
    * those without a common one refuse to connect, others see the {@linkplain
    * io.quorate.core.transport.Endpoint#level newest common one}. At first, a node speaks the
-   * version of this release, 3.
+   * versions of this release and of the previous one.
    *
    * @throws IllegalStateException if the process is running
    */

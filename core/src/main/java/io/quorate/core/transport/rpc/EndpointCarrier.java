@@ -7,10 +7,10 @@ import io.quorate.core.transport.Endpoint;
 /** Functions that a {@link ServiceEndpoint} needs from its transport. Thread-safe. */
 public interface EndpointCarrier extends PeerCheckingTransport {
   /**
-   * The {@linkplain Endpoint#level level} of the previous release, 0.3.0. The handshake refuses
+   * The {@linkplain Endpoint#level level} of the previous release, 0.4.0. The handshake refuses
    * peers that speak only lower levels.
    */
-  int LOWEST_LEVEL = 3;
+  int LOWEST_LEVEL = 4;
 
   /** The newest level of this release. A release that adds a kind of message raises it by one. */
   int NEWEST_LEVEL = 4;

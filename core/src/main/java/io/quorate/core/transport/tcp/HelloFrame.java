@@ -58,10 +58,10 @@ record HelloFrame(
   private static final int MAX_NAME_BYTES = 64;
 
   private static final String UPGRADE_STEP =
-      ". From 0.2.0 or earlier, upgrade to 0.3.0 first, or stop all nodes";
+      ". From 0.3.0 or earlier, upgrade all nodes to 0.4.0 first, or stop all nodes";
 
   /** The end of the refusal that the releases below the lowest level send to this one. */
-  private static final Pattern OLD_REFUSAL = Pattern.compile("; this node speaks 1 to [12]$");
+  private static final Pattern OLD_REFUSAL = Pattern.compile("; this node speaks 1 to [1-3]$");
 
   static final Codec<HelloFrame> CODEC =
       new Codec<>() {

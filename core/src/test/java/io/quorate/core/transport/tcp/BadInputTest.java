@@ -273,7 +273,7 @@ class BadInputTest {
   void who_only_asks_who_is_here_is_told_and_ends_no_connection_of_its_node() throws IOException {
     try (RawPeer peer = RawPeer.established(address(), "x");
         RawPeer visit = RawPeer.connect(address())) {
-      visit.send(Wire.MAGIC, Wire.hello(3, 3, HelloFrame.VISIT, "test", "x", 1, 1 << 20, 7, 0));
+      visit.send(Wire.MAGIC, Wire.hello(3, 4, HelloFrame.VISIT, "test", "x", 1, 1 << 20, 7, 0));
       visit.readHelloNonce();
 
       peer.send(Wire.request(1, 0, 1_000_000_000_000L, bytes("echo:1")));

@@ -35,7 +35,7 @@ class LevelTest {
   private static final NodeId A = NodeId.of("a");
   private static final NodeId B = NodeId.of("b");
   private static final String STEP =
-      ". From 0.2.0 or earlier, upgrade to 0.3.0 first, or stop all nodes";
+      ". From 0.3.0 or earlier, upgrade all nodes to 0.4.0 first, or stop all nodes";
   private static final Duration LONG = Duration.ofMinutes(1);
   private static final byte[] HELLO = "hello".getBytes(StandardCharsets.US_ASCII);
   private static final Clock CLOCK =
@@ -99,35 +99,35 @@ class LevelTest {
 
   @Test
   void it_is_the_lower_of_the_newest_that_each_speaks_and_follows_who_answers() throws Exception {
-    Node a = new Node(A, 5, new Address("127.0.0.1", 0));
-    Node b = new Node(B, 4, new Address("127.0.0.1", 0));
+    Node a = new Node(A, 6, new Address("127.0.0.1", 0));
+    Node b = new Node(B, 5, new Address("127.0.0.1", 0));
     a.transport.setPeer(B, b.transport.address());
-    assertThat(a.endpoint.level(B)).as("nobody has answered yet").isEqualTo(3);
+    assertThat(a.endpoint.level(B)).as("nobody has answered yet").isEqualTo(4);
 
     assertThat(ask(a, B)).isEqualTo(HELLO);
-    assertThat(a.endpoint.level(B)).isEqualTo(4);
+    assertThat(a.endpoint.level(B)).isEqualTo(5);
 
     Address address = b.transport.address();
     b.close();
-    new Node(B, 3, address);
+    new Node(B, 4, address);
     // Requests are refused until the older node has been found.
     CompletableFuture<byte[]> answer = a.endpoint.request(B, HELLO, LONG);
     while (answer.handle((bytes, failure) -> failure != null).get(1, TimeUnit.MINUTES)) {
       answer = a.endpoint.request(B, HELLO, LONG);
     }
-    assertThat(a.endpoint.level(B)).isEqualTo(3);
+    assertThat(a.endpoint.level(B)).isEqualTo(4);
   }
 
   @Test
   void a_released_node_is_greeted_in_its_own_version() throws Exception {
     try (ServerSocket server = RawPeer.listen()) {
-      Node a = new Node(A, 4, new Address("127.0.0.1", 0));
+      Node a = new Node(A, 5, new Address("127.0.0.1", 0));
       a.transport.setPeer(B, new Address("127.0.0.1", server.getLocalPort()));
       CompletableFuture<byte[]> answer = a.endpoint.request(B, HELLO, LONG);
 
       try (RawPeer released = RawPeer.accept(server, "b")) {
         long id = released.read(Frame.REQUEST).id();
-        assertThat(a.endpoint.level(B)).isEqualTo(3);
+        assertThat(a.endpoint.level(B)).isEqualTo(4);
         released.send(Wire.about(Frame.RESPONSE, id, HELLO));
         assertThat(answer.get(1, TimeUnit.MINUTES)).isEqualTo(HELLO);
       }
@@ -135,7 +135,7 @@ class LevelTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2})
+  @ValueSource(ints = {1, 2, 3})
   void an_old_node_that_dials_is_refused_with_the_upgrade_step(int newest) throws Exception {
     Node a = new Node(A, EndpointCarrier.NEWEST_LEVEL, new Address("127.0.0.1", 0));
     try (Socket socket = new Socket("127.0.0.1", a.transport.address().port())) {
@@ -143,7 +143,7 @@ class LevelTest {
       socket.getOutputStream().write(Wire.hello(1, newest, 0, "test", "b", 1, 1 << 20, 7, 0));
 
       assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1))
-          .contains("versions 1 to " + newest + " are not supported; this node speaks 3 to ")
+          .contains("versions 1 to " + newest + " are not supported; this node speaks 4 to ")
           .endsWith(STEP);
     }
   }
@@ -155,7 +155,7 @@ class LevelTest {
       a.transport.setPeer(B, new Address("127.0.0.1", server.getLocalPort()));
       CompletableFuture<byte[]> answer = a.endpoint.request(B, HELLO, LONG);
       try (Socket old = server.accept()) {
-        String refusal = "protocol versions 3 to 3 are not supported; this node speaks 1 to 2";
+        String refusal = "protocol versions 4 to 4 are not supported; this node speaks 1 to 3";
         old.getOutputStream().write(Wire.MAGIC);
         old.getOutputStream()
             .write(Wire.frame(((char) Frame.REFUSED + refusal).getBytes(StandardCharsets.UTF_8)));

@@ -30,7 +30,7 @@ final class Wire {
   }
 
   static byte[] hello(String cluster, String node, long incarnation, long nonce, long echo) {
-    return hello(3, 3, 0, cluster, node, incarnation, 1 << 20, nonce, echo);
+    return hello(3, 4, 0, cluster, node, incarnation, 1 << 20, nonce, echo);
   }
 
   static byte[] hello(

@@ -20,8 +20,8 @@ public record Gap(String topic, int partition, long fromSequence, long toSequenc
     /** They are larger than the transport to the subscriber's node carries. */
     TOO_LARGE,
     /**
-     * They have failed too often, and no dead letter was written: the subscriber may only read, they
-     * are dead letters already, or a member of the topics still runs 0.3.0.
+     * They have failed too often, and no dead letter was written: the subscriber may only read, or
+     * they are dead letters already.
      */
     GIVEN_UP,
     /** The broker was restarted or replaced: what it held in memory, and from where, is unknown. */

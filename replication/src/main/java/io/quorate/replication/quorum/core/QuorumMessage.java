@@ -75,7 +75,7 @@ public sealed interface QuorumMessage {
     OTHER_EPOCH("it follows another placement"),
     /** The replica has not caught up with its peers, or too many requests wait for its disk. */
     NOT_CAUGHT_UP("it has not caught up, or its disk is too slow"),
-    /** The version is too far ahead of the replica's clock. Only release 0.1 refuses it. */
+    /** Serves 0.4.0 alone, which misreads the following reasons if this one loses its number. */
     DRIFT("the version is ahead of its clock"),
     /** The version is older than what the replica has forgotten. */
     TOO_OLD("the version is too old"),

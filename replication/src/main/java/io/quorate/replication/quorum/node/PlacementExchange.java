@@ -19,7 +19,7 @@ import java.util.function.Supplier;
 
 /**
  * Gets newer placements from other nodes, so that a thousand nodes need not read the register all
- * the time. Releases up to 8c4e70f lack this service. Owned by the event loop.
+ * the time. Owned by the event loop.
  *
  * <pre>
  * 1 byte    version, 1

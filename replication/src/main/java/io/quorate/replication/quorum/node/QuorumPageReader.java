@@ -64,7 +64,7 @@ import java.util.stream.Stream;
  * answer:   the leaf after the last one listed (varint), count, then of each key (block) and its
  *           cell, without the value
  *
- * 1 byte    2, which releases before 0.2.0 refuse
+ * 1 byte    2
  * question: key (block)
  * answer:   its cell
  * </pre>
@@ -365,7 +365,7 @@ final class QuorumPageReader implements AutoCloseable {
       } else if (!awaited.contains(its.holder())) {
         return readWithoutHolder(its);
       }
-      // The holder may have stopped, or run an earlier release.
+      // The holder may have stopped.
       return valueOn(its.holder(), its.key())
           .exceptionallyCompose(failure -> readWithoutHolder(its));
     }

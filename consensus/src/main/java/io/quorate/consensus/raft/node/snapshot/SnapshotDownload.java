@@ -21,8 +21,7 @@ import java.util.function.Supplier;
  * Owned by the group's loop.
  *
  * <p>A request has the name of a file, the offset and the maximum length, as varints. Its answer is
- * 1 and the bytes, or 0 if the file is gone because a newer snapshot has replaced it. The release
- * e35e56a9 sends only the files to which a snapshot refers, and answers 0 for the snapshot itself.
+ * 1 and the bytes, or 0 if the file is gone because a newer snapshot has replaced it.
  */
 public final class SnapshotDownload implements RangeCopy.Mover {
   static final int MAX_PIECE_BYTES = 1 << 20;

@@ -13,36 +13,20 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Pushes snapshots, one chunk at a time to each node, and reads the next chunk while one is being
- * sent. After the first chunk, a node uses a {@link SnapshotDownload}. Pushing a whole snapshot
- * serves 0.3.0 alone, which asks for that after a download that failed at its start. Owned by the
+ * Offers snapshots to nodes by sending them one chunk, after which a node uses a {@link
+ * SnapshotDownload}. A node may ask for a chunk at any offset, to resume its download. Owned by the
  * group's loop.
  */
 final class SnapshotPush {
   /** The least time without a request after which a transfer has ended. */
   static final long SILENCE_NANOS = 10_000_000_000L;
 
+  private static final int CHUNK_BYTES = 256 << 10;
+
   /** The last request of a node, and the silence that is expected of that node. */
   private record Transfer(SnapshotId id, long lastNanos, RoundTripEstimator gaps) {
     boolean isActive(long nowNanos) {
       return nowNanos - lastNanos <= gaps.timeoutNanos();
-    }
-  }
-
-  /** A chunk that is read in advance. */
-  private static final class Ahead {
-    final SnapshotId id;
-    final long offset;
-
-    /** Null until it is read. */
-    byte[] bytes;
-
-    /** The request for this chunk, if it came before the chunk was read; else null. */
-    Effect.SendChunk asked;
-
-    Ahead(SnapshotId id, long offset) {
-      this.id = id;
-      this.offset = offset;
     }
   }
 
@@ -60,11 +44,6 @@ final class SnapshotPush {
    * Is notified of nodes whose transfer continues, so that they are not offered a newer snapshot.
    */
   private final Consumer<NodeId> continuing;
-
-  /** The size of chunks for each node. */
-  private final Map<NodeId, SnapshotChunkSizer> paces = new TreeMap<>();
-
-  private final Map<NodeId, Ahead> ahead = new TreeMap<>();
 
   private final Map<NodeId, Transfer> transfers = new TreeMap<>();
 
@@ -115,7 +94,6 @@ final class SnapshotPush {
       SnapshotId id = offer.id();
       requested(node, id);
       sent.put(node, id);
-      ahead.remove(node);
     }
   }
 
@@ -129,19 +107,7 @@ final class SnapshotPush {
     if (effect.offset() > 0 && !repeated) {
       requested(effect.to(), effect.id());
     }
-    int length =
-        paces
-            .computeIfAbsent(effect.to(), peer -> new SnapshotChunkSizer())
-            .next(effect.offset(), scope.nowNanos());
-    Ahead known = ahead.get(effect.to());
-    if (known == null || !known.id.equals(effect.id()) || known.offset != effect.offset()) {
-      known = read(effect.to(), effect.id(), effect.offset(), length);
-    }
-    if (known.bytes == null) {
-      known.asked = effect;
-    } else {
-      transmit(effect, known.bytes);
-    }
+    source.read(effect.id(), effect.offset(), CHUNK_BYTES, bytes -> transmit(effect, bytes));
   }
 
   private void probe(Effect.SendChunk effect, byte[] bytes) {
@@ -151,30 +117,10 @@ final class SnapshotPush {
   }
 
   private void transmit(Effect.SendChunk effect, byte[] bytes) {
-    SnapshotChunkSizer pace = paces.get(effect.to());
-    pace.sent(bytes.length);
     sender.transmit(
         effect.to(), new Message.Chunk(effect.term(), effect.id(), effect.offset(), bytes));
-    long next = effect.offset() + bytes.length;
-    if (next < effect.id().bytes()) {
-      read(effect.to(), effect.id(), next, pace.bytes());
-    } else {
-      ahead.remove(effect.to());
+    if (effect.offset() + bytes.length >= effect.id().bytes()) {
       sent.put(effect.to(), effect.id());
-    }
-  }
-
-  private Ahead read(NodeId to, SnapshotId id, long offset, int length) {
-    Ahead next = new Ahead(id, offset);
-    ahead.put(to, next);
-    source.read(id, offset, length, bytes -> wasRead(to, next, bytes));
-    return next;
-  }
-
-  private void wasRead(NodeId to, Ahead next, byte[] bytes) {
-    next.bytes = bytes;
-    if (next.asked != null && ahead.get(to) == next) {
-      transmit(next.asked, bytes);
     }
   }
 }

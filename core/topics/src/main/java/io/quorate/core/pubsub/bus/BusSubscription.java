@@ -85,7 +85,7 @@ final class BusSubscription implements Subscription {
 
   /**
    * Deliveries of this session that the subscriber is working on. The broker counts them too, but a
-   * delivery that is renewed late may have lost its credit to another one meanwhile.
+   * delivery that has timed out may have lost its credit to another one meanwhile.
    */
   private final AtomicInteger inHand = new AtomicInteger();
 
@@ -151,7 +151,7 @@ final class BusSubscription implements Subscription {
 
   /** On the loop: continues in another session. Returns the command to subscribe there. */
   BrokerCommand.Subscribe moveTo(String session, boolean first) {
-    dropDeliveries("the session of the delivery is over");
+    dropDeliveries();
     this.session = session;
     failing.isBack();
     inHand.set(0);
@@ -168,9 +168,9 @@ final class BusSubscription implements Subscription {
     return lastTag == 0 || options.group().isPresent();
   }
 
-  private void dropDeliveries(String reason) {
+  private void dropDeliveries() {
     sharer.over();
-    renewals.over(reason);
+    renewals.over();
     queue.takeBack(delivery -> true, HeldDelivery::forget);
     rewinds.clear();
   }
@@ -181,7 +181,7 @@ final class BusSubscription implements Subscription {
    */
   void hasLeft(long nextNumber) {
     List<BrokerEffect.Assign> none = renewals.withoutPartitions();
-    dropDeliveries("the member has left its group for a while");
+    dropDeliveries();
     number = nextNumber;
     none.forEach(this::heard);
   }
@@ -227,9 +227,6 @@ final class BusSubscription implements Subscription {
     }
     lastTag = effect.tag();
     reportLoss(effect, places.taken(effect));
-    if (renewals.handedAgain(effect, now)) {
-      return;
-    }
     rewinds.heard(new HeldDelivery(this, effect, now));
     renewals.watch(effect);
     sharer.watch();
@@ -237,7 +234,7 @@ final class BusSubscription implements Subscription {
 
   /** On the loop: queues a run. Call {@link #schedule} afterwards. */
   void heard(BrokerEffect.DeliverRun run, long now) {
-    if (runs == null || run.tag() <= lastTag || renewals.isRenewing()) {
+    if (runs == null || run.tag() <= lastTag) {
       for (int i = 0; i < run.count(); i++) {
         heard(run.delivery(i), now);
       }
@@ -266,7 +263,6 @@ final class BusSubscription implements Subscription {
 
   /** On the loop. */
   void heard(Gap gap) {
-    renewals.passed(gap);
     places.passed(gap);
     if (gap.reason() == Gap.Reason.GIVEN_UP) {
       failing.givenUp(gap);
@@ -305,14 +301,6 @@ final class BusSubscription implements Subscription {
   /** The items that wait for the subscriber. After adding one, call {@link #schedule}. */
   DeliveryQueue queue() {
     return queue;
-  }
-
-  /**
-   * On the loop: asks the broker to repeat {@code delivery}, which the subscriber is working on,
-   * and then the queued deliveries of its key; returns whether the renewal has begun.
-   */
-  boolean renew(HeldDelivery delivery) {
-    return rewinds.renew(delivery);
   }
 
   /** Any thread: the subscriber has asked for more time. */
@@ -652,17 +640,9 @@ final class BusSubscription implements Subscription {
     }
   }
 
-  /**
-   * On the loop: runs {@code task} once all settlements of the subscriber can be sent to the
-   * broker.
-   */
-  void whenQuiet(Runnable task) {
-    renewals.whenQuiet(task);
-  }
-
   /** On the loop: ignores all further answers of the broker. */
-  void forget(String reason) {
-    renewals.over(reason);
+  void forget() {
+    renewals.over();
   }
 
   /** On the loop: whether the bus still has this subscription. */

@@ -296,7 +296,7 @@ final class BusSubscriptionRegistry {
 
   private void leave(BusSubscription subscription, ReplyFuture<Void> future) {
     if (all.remove(subscription.number, subscription)) {
-      subscription.forget("unsubscribed");
+      subscription.forget();
       bus.settler().unsubscribe(subscription.session(), subscription.number, future);
     } else {
       future.settle(null, null);
@@ -347,7 +347,7 @@ final class BusSubscriptionRegistry {
     all.clear();
     ended.forEach(each -> {
       each.end(reason);
-      each.forget(reason);
+      each.forget();
     });
   }
 }

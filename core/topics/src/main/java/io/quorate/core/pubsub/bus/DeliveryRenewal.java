@@ -1,14 +1,12 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -29,12 +27,6 @@ import java.util.function.Predicate;
  * them again. A delivery that the subscriber is working on is <em>extended</em> by a note to the
  * broker.
  *
- * <p>The following serves 0.3.0 alone. A broker that is not upgraded ignores the note. The delivery
- * is then <em>renewed</em>: it is returned as well, and continues under its new tag when the broker
- * repeats it. Settlements made meanwhile are kept until then. Queued deliveries are returned after
- * the renewed one, so that the latter has the lowest tag: only that delivery counts as failed if
- * this process dies.
- *
  * <p>Owned by the bus's loop, unless stated otherwise.
  */
 final class DeliveryRenewal {
@@ -43,16 +35,6 @@ final class DeliveryRenewal {
 
   private static final long MIN_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
   private static final long LEARN_AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-
-  /** The position of a message. */
-  private record Place(String topic, int partition, long sequence) {
-    static Place of(BrokerEffect.Deliver effect) {
-      return new Place(effect.topic(), effect.partition(), effect.sequence());
-    }
-  }
-
-  /** A delivery that the broker is about to repeat. */
-  private record Renewal(HeldDelivery delivery, long sinceNanos) {}
 
   private final BrokerBus bus;
   private final BusSubscription subscription;
@@ -70,19 +52,13 @@ final class DeliveryRenewal {
   /** The shortest known limit; also read by the subscriber's thread. */
   private volatile long leastAckNanos = Long.MAX_VALUE;
 
-  /** By topic and partition, the generation in which the member got the partition. */
-  private final Map<String, Map<Integer, Long>> assigned = new TreeMap<>();
-
   /** The last assignment of each topic. */
   private final Map<String, BrokerEffect.Assign> assignments = new TreeMap<>();
 
-  private final Map<Place, Renewal> renewing = new LinkedHashMap<>();
   private EventLoop.Timer look;
 
   /** True if the broker was notified that no delivery times out while the bus is alive. */
   private boolean promised;
-
-  private Runnable whenQuiet;
 
   /** The deliveries whose handlers are running; written by the subscriber's threads. */
   private final Queue<HeldDelivery> current = new ConcurrentLinkedQueue<>();
@@ -143,36 +119,6 @@ final class DeliveryRenewal {
   /** Any thread: as above, for all deliveries of {@code run}. */
   boolean mayBeDeadly(BrokerEffect.DeliverRun run) {
     return run.kind() != TopicKind.MEMORY && !patient.contains(run.topic());
-  }
-
-  /** Returns whether the broker is about to repeat a delivery that the subscriber is working on. */
-  boolean isRenewing() {
-    return !renewing.isEmpty();
-  }
-
-  /**
-   * Returns whether {@code message} is the repetition of a delivery that the subscriber is working
-   * on, which then continues.
-   */
-  boolean handedAgain(BrokerEffect.Deliver message, long nowNanos) {
-    Renewal renewal = renewing.isEmpty() ? null : renewing.remove(Place.of(message));
-    if (renewal == null) {
-      return false;
-    }
-    HeldDelivery delivery = renewal.delivery();
-    if (delivery.effect().epoch() != message.epoch()) {
-      delivery.notRenewed("topic " + message.topic() + " was deleted and created again");
-      return false;
-    }
-    delivery.renewed(message, nowNanos);
-    if (mayBeDeadly(delivery) && delivery.isTaken()) {
-      bus.poisonGate().tellBegun(delivery, () -> {});
-    }
-    if (current.contains(delivery)) {
-      subscription.queue().giveBack(each -> true);
-    }
-    tellIfQuiet();
-    return true;
   }
 
   /** Starts to check the time limit of {@code message}, which waits for the subscriber. */
@@ -244,9 +190,6 @@ final class DeliveryRenewal {
       return;
     }
     long now = bus.nowNanos();
-    renewing.values().stream()
-        .filter(renewal -> now - renewal.sinceNanos() > bus.timeoutNanos())
-        .forEach(renewal -> renewal.delivery().renewalIsLate());
     promise(!isStuckBy(now + leastAckNanos / 4));
     boolean renews = false;
     for (HeldDelivery working : current) {
@@ -263,10 +206,7 @@ final class DeliveryRenewal {
     if (!renews) {
       subscription.queue().giveBack(each -> isHalfOver(each, now));
     }
-    if (!current.isEmpty()
-        || !subscription.queue().isEmpty()
-        || !renewing.isEmpty()
-        || !kept().isEmpty()) {
+    if (!current.isEmpty() || !subscription.queue().isEmpty() || !kept().isEmpty()) {
       scheduleLook();
     }
   }
@@ -322,7 +262,7 @@ final class DeliveryRenewal {
     if (untilNanos - now <= 0 || missingNanos <= ackNanos / LOOKS) {
       return false;
     }
-    if (renewing.containsKey(Place.of(effect)) || !extending.add(delivery)) {
+    if (!extending.add(delivery)) {
       return false;
     }
     bus.settler()
@@ -335,34 +275,12 @@ final class DeliveryRenewal {
               extending.remove(delivery);
               if (answer == 0) {
                 delivery.extended(now);
+              }
+              if (answer >= 0) {
                 subscription.queue().giveBack(each -> isHalfOver(each, now));
-              } else if (answer > 0) {
-                renew(delivery);
               }
             });
     return true;
-  }
-
-  /** Serves 0.3.0 alone. A pending renewal is left alone, however long its repetition takes. */
-  private void renew(HeldDelivery delivery) {
-    Place place = Place.of(delivery.effect());
-    if (isOurs(delivery.effect())
-        && renewing.putIfAbsent(place, new Renewal(delivery, bus.nowNanos())) == null
-        && !subscription.renew(delivery)) {
-      renewing.remove(place);
-    }
-  }
-
-  /** Returns whether a delivery is still valid, as far as known here. */
-  private boolean isOurs(BrokerEffect.Deliver effect) {
-    if (!subscription.isCurrent(effect)) {
-      return false;
-    }
-    if (subscription.group().isEmpty()) {
-      return true;
-    }
-    Long since = assigned.getOrDefault(effect.topic(), Map.of()).get(effect.partition());
-    return since != null && since <= effect.generation();
   }
 
   /**
@@ -376,19 +294,7 @@ final class DeliveryRenewal {
     if (lost || toldBefore || subscription.group().isEmpty()) {
       learnAgain(assign);
     }
-    if (assign.equals(former)) {
-      return false;
-    }
-    Map<Integer, Long> since = assigned.computeIfAbsent(assign.topic(), t -> new TreeMap<>());
-    since.keySet().retainAll(assign.partitions());
-    assign.partitions().forEach(each -> since.putIfAbsent(each, assign.generation()));
-    giveUpRenewals(
-        renewal -> {
-          BrokerEffect.Deliver effect = renewal.delivery().effect();
-          return !isOurs(effect) || (lost && effect.topic().equals(assign.topic()));
-        },
-        "the partition has gone to another member");
-    return true;
+    return !assign.equals(former);
   }
 
   /** The assignments after the member has left its group, in which it has no partitions. */
@@ -428,49 +334,10 @@ final class DeliveryRenewal {
     }
   }
 
-  /** Handles messages that were dropped or moved to the dead-letter topic. */
-  void passed(Gap gap) {
-    giveUpRenewals(
-        renewal -> {
-          BrokerEffect.Deliver effect = renewal.delivery().effect();
-          return effect.topic().equals(gap.topic())
-              && effect.partition() == gap.partition()
-              && gap.fromSequence() <= effect.sequence()
-              && effect.sequence() < gap.toSequence();
-        },
-        "the message is gone: " + gap.reason());
-  }
-
   /** Drops all state, since the session or the subscription is over. */
-  void over(String reason) {
-    giveUpRenewals(renewal -> true, reason);
-    assigned.clear();
+  void over() {
     assignments.clear();
     withheld.clear();
     promised = false;
-  }
-
-  private void giveUpRenewals(Predicate<Renewal> which, String reason) {
-    if (renewing.isEmpty()) {
-      return;
-    }
-    List<Renewal> lost = renewing.values().stream().filter(which).toList();
-    renewing.values().removeAll(lost);
-    lost.forEach(renewal -> renewal.delivery().notRenewed(reason));
-    tellIfQuiet();
-  }
-
-  /** Runs {@code task} once all settlements of the subscriber can be sent to the broker. */
-  void whenQuiet(Runnable task) {
-    whenQuiet = task;
-    tellIfQuiet();
-  }
-
-  private void tellIfQuiet() {
-    Runnable task = whenQuiet;
-    if (task != null && renewing.values().stream().allMatch(each -> each.delivery().isTaken())) {
-      whenQuiet = null;
-      task.run();
-    }
   }
 }

@@ -1,6 +1,5 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.FencedException;
@@ -28,19 +27,13 @@ final class HeldDelivery implements Delivery {
     SETTLED
   }
 
-  /** The subscriber's settlement. */
-  private record Said(Verdict verdict, long delayMillis, String reason, ReplyFuture<Void> future) {}
-
   private final BusSubscription subscription;
-  private final int attempt;
-
-  /** The broker's latest message about this delivery; changes while the bus renews the delivery. */
-  private volatile BrokerEffect.Deliver effect;
+  private final BrokerEffect.Deliver effect;
 
   /** Null until the subscriber asks for it, so that waiting deliveries share the broker's bytes. */
   private volatile Message message;
 
-  /** The time at which {@link #effect} arrived. */
+  /** The time at which the delivery arrived, or was last extended. */
   private volatile long handedNanos;
 
   /** The time at which the subscriber got it. */
@@ -49,19 +42,12 @@ final class HeldDelivery implements Delivery {
   /** The time that the subscriber has requested, counted from {@link #takenNanos}. */
   private volatile long prolongedNanos;
 
-  /** Guarded by this, as are the fields that follow. */
+  /** Guarded by this. */
   private Stage stage = Stage.QUEUED;
-
-  /** True if the broker is about to repeat it for the same subscriber. */
-  private boolean renewing;
-
-  /** A settlement made meanwhile; null if there is none. */
-  private Said postponed;
 
   HeldDelivery(BusSubscription subscription, BrokerEffect.Deliver effect, long nowNanos) {
     this.subscription = subscription;
     this.effect = effect;
-    this.attempt = effect.attempt();
     this.handedNanos = nowNanos;
     this.takenNanos = nowNanos;
   }
@@ -136,70 +122,14 @@ final class HeldDelivery implements Delivery {
     return true;
   }
 
-  /**
-   * Asks the broker to restart its time limit, while the subscriber has it; returns whether that
-   * has begun.
-   */
-  boolean renew() {
-    synchronized (this) {
-      if (stage != Stage.TAKEN || renewing) {
-        return false;
-      }
-      renewing = true;
-    }
-    sayReleased();
-    return true;
-  }
-
   /** Records that the broker's time limit has started again, at {@code nowNanos} or later. */
   void extended(long nowNanos) {
     handedNanos = nowNanos;
   }
 
-  /** Handles the repeated delivery from the broker. */
-  void renewed(BrokerEffect.Deliver again, long nowNanos) {
-    Said said;
-    synchronized (this) {
-      effect = again;
-      handedNanos = nowNanos;
-      renewing = false;
-      said = postponed;
-      postponed = null;
-    }
-    if (said != null) {
-      say(said);
-    }
-  }
-
-  /** Releases callers that wait for the renewal, since the broker takes long. */
-  void renewalIsLate() {
-    Said said;
-    synchronized (this) {
-      said = postponed;
-      if (said == null || said.future() == null) {
-        return;
-      }
-      postponed = new Said(said.verdict(), said.delayMillis(), said.reason(), null);
-    }
-    said.future().settle(null, new IndeterminateException("no answer from the broker in time"));
-  }
-
-  /** The broker will not repeat it for this subscriber, for {@code reason}. */
-  void notRenewed(String reason) {
-    Said said;
-    synchronized (this) {
-      renewing = false;
-      said = postponed;
-      postponed = null;
-    }
-    if (said != null && said.future() != null) {
-      said.future().settle(null, new FencedException(reason));
-    }
-  }
-
   /** Settles this delivery on behalf of the subscriber, unless the subscriber has done so. */
   void settleIfOpen(Verdict verdict, long delayMillis, String reason) {
-    settle(new Said(verdict, delayMillis, reason, null));
+    settleOnce(settlement(verdict, delayMillis, reason), null);
   }
 
   private Settlement settlement(Verdict verdict, long delayMillis, String reason) {
@@ -208,7 +138,7 @@ final class HeldDelivery implements Delivery {
 
   private CompletableFuture<Void> settle(Verdict verdict, long delayMillis, String reason) {
     ReplyFuture<Void> future = subscription.newReply();
-    if (!settle(new Said(verdict, delayMillis, reason, future))) {
+    if (!settleOnce(settlement(verdict, delayMillis, reason), future)) {
       future.settle(
           null,
           new FencedException("delivery of message " + effect.sequence() + " is already settled"));
@@ -216,27 +146,17 @@ final class HeldDelivery implements Delivery {
     return future;
   }
 
-  /** Settles this delivery; returns whether this was the first settlement. */
-  private boolean settle(Said said) {
-    boolean waits;
+  /** Returns whether this was the first settlement. {@code future} may be null. */
+  private boolean settleOnce(Settlement settlement, ReplyFuture<Void> future) {
     synchronized (this) {
       if (stage != Stage.TAKEN) {
         return false;
       }
       stage = Stage.SETTLED;
-      waits = renewing;
-      postponed = waits ? said : null;
     }
-    if (!waits) {
-      say(said);
-    }
+    subscription.settle(this, settlement, future);
     subscription.doneWith(this);
     return true;
-  }
-
-  private void say(Said said) {
-    subscription.settle(
-        this, settlement(said.verdict(), said.delayMillis(), said.reason()), said.future());
   }
 
   @Override
@@ -319,7 +239,7 @@ final class HeldDelivery implements Delivery {
 
   @Override
   public int attempt() {
-    return attempt;
+    return effect.attempt();
   }
 
   @Override
@@ -336,7 +256,7 @@ final class HeldDelivery implements Delivery {
         + "/"
         + effect.sequence()
         + ", attempt "
-        + attempt
+        + attempt()
         + "]";
   }
 }

@@ -88,17 +88,6 @@ final class KeyRewindTracker {
     }
   }
 
-  /**
-   * Asks the broker to repeat {@code delivery}, which the subscriber is working on, and then the
-   * queued deliveries of its key; returns whether that has begun.
-   */
-  synchronized boolean renew(HeldDelivery delivery) {
-    if (!delivery.effect().key().isEmpty()) {
-      subscription.queue().giveBackKey(keyOf(delivery.effect()));
-    }
-    return delivery.renew();
-  }
-
   /** Submits {@code settlement} for {@code effect}, which rewinds its key. */
   synchronized void settle(
       BrokerEffect.Deliver effect, Settlement settlement, ReplyFuture<Void> future) {

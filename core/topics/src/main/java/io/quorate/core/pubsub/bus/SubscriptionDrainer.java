@@ -60,7 +60,7 @@ final class SubscriptionDrainer {
   void leaveIfDone(BusSubscription subscription) {
     Leaving leaving = all.get(subscription.number);
     if (leaving != null && leaving.callsOver && subscription.inHand() <= 0) {
-      subscription.whenQuiet(() -> leave(subscription));
+      leave(subscription);
     }
   }
 

@@ -14,7 +14,6 @@ import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * The messages between a {@link RemoteBroker} and a {@link BrokerHost}, in requests and answers of
@@ -25,9 +24,8 @@ import java.util.Optional;
  *          then, and nothing done | fields
  *   1 Command  text client | varint number | varint oldest number not given up | command
  *   2 Fetch    text session | varint confirmed
- *   3 Look     text pattern; of any host
- *   4 LookOn   text pattern | text the topic before, empty for the first page; of any host. Hosts
- *              of releases up to 8c4e70f refuse this
+ *   3          no longer used
+ *   4 Look     text pattern | text the topic before, empty for the first page; of any host
  * answer   int8 version 1 | int8 status | int64 incarnation of the host | fields
  *   0 Done     of a command: outcomes
  *   1 Effects  varint number of the first | varint count | effect*
@@ -37,8 +35,8 @@ import java.util.Optional;
  *   5 Stale        the command was given up by the client, or it is answered already
  *   6 Refused      text why the command had no effect and never will
  *   7 Failed       text why nobody knows what became of the command
- *   8 Topics       of a look: topics, as {@link TopicStatusCodec} draws them
- *   9 Page         as Topics | bool whether more follow
+ *   8          no longer used
+ *   9 Page     topics, as {@link TopicStatusCodec} draws them | bool whether more follow
  * </pre>
  *
  * Commands, outcomes and effects are as their codecs draw them.
@@ -65,10 +63,9 @@ final class BrokerFrames {
   /**
    * Asks for the status of the matching topics.
    *
-   * @param after the topic before the first; empty for all topics in one answer, which serves
-   *     0.3.0 alone
+   * @param after the topic before the first; empty for the first page
    */
-  record Look(long incarnation, TopicPattern pattern, Optional<String> after) implements Ask {}
+  record Look(long incarnation, TopicPattern pattern, String after) implements Ask {}
 
   /** A part of a listing. */
   record Page(List<TopicStatus> topics, boolean more) {}
@@ -150,8 +147,7 @@ final class BrokerFrames {
                   in.varint(),
                   BrokerCommand.CODEC.read(in));
           case 2 -> new Fetch(incarnation, Fields.name(in), in.varint());
-          case 3 -> new Look(incarnation, pattern(in), Optional.empty());
-          case 4 -> new Look(incarnation, pattern(in), Optional.of(Fields.name(in)));
+          case 4 -> new Look(incarnation, pattern(in), Fields.name(in));
           default -> throw in.malformed("no broker request " + kind);
         };
     in.expectEnd();
@@ -173,12 +169,6 @@ final class BrokerFrames {
   static byte[] done(long incarnation, List<Outcome> outcomes) {
     ByteWriter out = head(Status.DONE, incarnation);
     Outcome.CODEC.write(out, outcomes);
-    return out.toByteArray();
-  }
-
-  static byte[] topics(long incarnation, List<TopicStatus> topics) {
-    ByteWriter out = head(Status.TOPICS, incarnation);
-    TopicStatusCodec.INSTANCE.write(out, topics);
     return out.toByteArray();
   }
 

@@ -127,6 +127,8 @@ public final class BrokerService {
     } else if (ask instanceof BrokerFrames.Command command) {
       command(request, command);
     } else if (ask instanceof BrokerFrames.Fetch fetch) {
+      // For replicated topics, this serves 0.4.0 alone, whose clients may fall back on such
+      // sessions.
       SessionOutbox outbox = outboxes.get(fetch.session());
       if (outbox == null || sessions.refusal(request.from(), fetch.session()).isPresent()) {
         answer(request, BrokerFrames.Status.GONE);
@@ -149,10 +151,7 @@ public final class BrokerService {
                     incarnation, FailureInspector.ofOperation("broker failed", failure)));
             return;
           }
-          byte[] answer =
-              look.after().isEmpty()
-                  ? BrokerFrames.topics(incarnation, topics)
-                  : BrokerFrames.page(incarnation, page(topics, look.after().get()));
+          byte[] answer = BrokerFrames.page(incarnation, page(topics, look.after()));
           if (answer.length > channel.maxPayloadBytes()) {
             request.refuse(
                 "the status of topics that match "

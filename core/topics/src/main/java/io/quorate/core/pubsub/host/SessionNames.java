@@ -29,7 +29,7 @@ public final class SessionNames {
     }
   }
 
-  /** Returns false if {@code session} names another owner. Buses up to 0f55ed9e name none. */
+  /** Returns false if {@code session} names another owner. Sessions in old logs name none. */
   static boolean mayBelongTo(NodeId peer, String session) {
     return !BOUND.matcher(session).matches() || session.endsWith(suffixOf(peer));
   }

@@ -228,9 +228,6 @@ class FormatTest {
   @Test
   void listings_have_bytes_that_are_pinned() {
     TopicPattern all = TopicPattern.of("**");
-    assertThat(BrokerFrames.ask(HexFormat.of().parseHex("01030000000000000000022a2a")))
-        .as("the request of 0.3.0 for all topics at once")
-        .isEqualTo(new BrokerFrames.Look(0, all, Optional.empty()));
     assertThat(hex(BrokerFrames.lookOn(all, "t"))).isEqualTo("01040000000000000000022a2a0174");
     BrokerFrames.Page page = new BrokerFrames.Page(List.of(), true);
     assertThat(hex(BrokerFrames.page(3, page))).isEqualTo("01090000000000000003010001");

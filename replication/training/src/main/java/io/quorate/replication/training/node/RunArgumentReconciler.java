@@ -419,7 +419,7 @@ final class RunArgumentReconciler {
   }
 
   private void uphold(JobState state, Opened opened) {
-    // Nodes of 0.3.0 agree only with this text.
+    // Serves 0.4.0 alone, whose nodes agree on a retry only with this text.
     String length = state.plan().run() > 0 ? "" : arguments.length();
     RunRequest request =
         new RunRequest(
