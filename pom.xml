@@ -55,12 +55,18 @@
     <slf4j.version>2.0.20</slf4j.version>
     <!-- The examples' command line. -->
     <picocli.version>4.7.7</picocli.version>
-    <!-- The examples' JSON. -->
-    <gson.version>2.15.0</gson.version>
+    <!-- JSON in adapters and examples. -->
+    <jackson3.version>3.3.1</jackson3.version>
+    <!-- The adapters for Spring. -->
+    <boot.version>4.2.1</boot.version>
+    <spring.version>7.1.1</spring.version>
     <!-- The adapters for ONNX and gRPC: the library, and the compiler of messages. -->
     <protobuf-java.version>4.37.1</protobuf-java.version>
 
-    <!-- The adapter for PyTorch calls a part of DJL without a stable API: run all its tests after an update. -->
+    <!--
+      Not the latest DJL, since its native part, pytorch-jni, ends at this release. The adapter for PyTorch calls a
+      part of DJL without a stable API: run all its tests after an update.
+    -->
     <djl.version>0.36.0</djl.version>
     <pytorch.version>2.7.1</pytorch.version>
 
@@ -137,9 +143,20 @@
         <version>${picocli.version}</version>
       </dependency>
       <dependency>
+        <groupId>tools.jackson.core</groupId>
+        <artifactId>jackson-core</artifactId>
+        <version>${jackson3.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>tools.jackson.core</groupId>
+        <artifactId>jackson-databind</artifactId>
+        <version>${jackson3.version}</version>
+      </dependency>
+      <!-- Only other libraries use Gson, and each names another release. -->
+      <dependency>
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
-        <version>${gson.version}</version>
+        <version>2.15.0</version>
       </dependency>
       <!-- gRPC, Guava and Gson each name another release. -->
       <dependency>

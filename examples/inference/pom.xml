@@ -18,7 +18,6 @@
   <properties>
     <maven.deploy.skip>true</maven.deploy.skip>
     <maven.javadoc.skip>true</maven.javadoc.skip>
-    <boot.version>3.5.16</boot.version>
     <grpc.version>1.86.0</grpc.version>
   </properties>
 
@@ -53,7 +52,7 @@
     <!-- The benchmark's peer. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
       <version>${boot.version}</version>
       <scope>test</scope>
       <exclusions>

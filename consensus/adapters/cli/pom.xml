@@ -138,7 +138,7 @@
         <dependency>
           <groupId>org.springframework.boot</groupId>
           <artifactId>spring-boot-autoconfigure</artifactId>
-          <version>3.5.16</version>
+          <version>${boot.version}</version>
           <scope>test</scope>
         </dependency>
       </dependencies>

@@ -21,7 +21,7 @@
         <!-- Spring Framework asks for an older one than Spring Integration does. -->
         <groupId>io.micrometer</groupId>
         <artifactId>micrometer-observation</artifactId>
-        <version>1.15.12</version>
+        <version>1.18.1</version>
       </dependency>
     </dependencies>
   </dependencyManagement>
@@ -34,7 +34,7 @@
     <dependency>
       <groupId>org.springframework.integration</groupId>
       <artifactId>spring-integration-core</artifactId>
-      <version>6.5.10</version>
+      <version>7.2.1</version>
     </dependency>
   </dependencies>
 

@@ -15,11 +15,6 @@
   <name>Quorate for Jackson</name>
   <description>A codec that stores records as JSON</description>
 
-  <properties>
-    <!-- The line with long-term support. Later ones need newer annotations than Spring Boot 3.5 allows. -->
-    <jackson.version>3.1.8</jackson.version>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>io.quorate</groupId>
@@ -38,7 +33,6 @@
     <dependency>
       <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>${jackson.version}</version>
     </dependency>
   </dependencies>
 

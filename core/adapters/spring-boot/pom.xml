@@ -13,18 +13,13 @@
 
   <artifactId>quorate-spring-boot-starter</artifactId>
   <name>Quorate for Spring Boot</name>
-  <description>Beans, properties, health and metrics for applications on Spring Boot 3.5 and 4</description>
+  <description>Beans, properties, health and metrics for applications on Spring Boot 4</description>
 
   <properties>
     <javadoc.strict>false</javadoc.strict>
-    <!-- Compiled against the older; the application brings whichever it has. -->
-    <boot3.version>3.5.16</boot3.version>
-    <boot4.version>4.2.1</boot4.version>
-    <micrometer.version>1.15.0</micrometer.version>
-    <!-- The versions that Boot 3.5 manages. -->
-    <reactor.version>3.7.19</reactor.version>
-    <security.version>6.5.11</security.version>
-    <spring.version>6.2.19</spring.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <reactor.version>3.9.1</reactor.version>
+    <security.version>7.2.1</security.version>
   </properties>
 
   <dependencies>
@@ -68,21 +63,14 @@
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-actuator-autoconfigure</artifactId>
-      <version>${boot3.version}</version>
+      <version>${boot.version}</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <!-- Where Spring Boot 4 has moved health to. -->
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-health</artifactId>
-      <version>${boot4.version}</version>
+      <version>${boot.version}</version>
       <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <dependency>
       <!-- For guarded methods that return a Mono, if the application has Reactor. -->
@@ -126,9 +114,16 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <!-- The former method security, whose order an application can choose. -->
+      <groupId>org.springframework.security</groupId>
+      <artifactId>spring-security-access</artifactId>
+      <version>${security.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-validation</artifactId>
-      <version>${boot3.version}</version>
+      <version>${boot.version}</version>
       <scope>test</scope>
       <exclusions>
         <exclusion>
@@ -152,19 +147,19 @@
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-test</artifactId>
-      <version>${boot3.version}</version>
+      <version>${boot.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>jakarta.annotation</groupId>
       <artifactId>jakarta.annotation-api</artifactId>
-      <version>2.1.1</version>
+      <version>3.0.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.yaml</groupId>
       <artifactId>snakeyaml</artifactId>
-      <version>2.4</version>
+      <version>2.7</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -194,7 +189,7 @@
                 <path>
                   <groupId>org.springframework.boot</groupId>
                   <artifactId>spring-boot-configuration-processor</artifactId>
-                  <version>${boot3.version}</version>
+                  <version>${boot.version}</version>
                 </path>
               </annotationProcessorPaths>
             </configuration>

@@ -16,7 +16,6 @@
   <description>A balancer and a guard for Spring's RestClient, gRPC and the JDK's HttpClient</description>
 
   <properties>
-    <spring.version>6.2.19</spring.version>
     <grpc.version>1.86.0</grpc.version>
   </properties>
 

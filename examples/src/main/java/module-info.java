@@ -1,6 +1,6 @@
 /** Runnable programs that compose the modules. */
 module io.quorate.examples {
-  requires com.google.gson;
+  requires com.fasterxml.jackson.annotation;
   requires info.picocli;
   requires io.netty.buffer;
   requires io.netty.codec;
@@ -19,6 +19,7 @@ module io.quorate.examples {
   requires java.net.http;
   requires jdk.httpserver;
   requires org.slf4j;
+  requires tools.jackson.databind;
 
   opens io.quorate.examples to
       info.picocli;
@@ -41,8 +42,8 @@ module io.quorate.examples {
   opens io.quorate.examples.pipeline to
       info.picocli;
   opens io.quorate.examples.platform to
-      com.google.gson,
-      info.picocli;
+      info.picocli,
+      tools.jackson.databind;
   opens io.quorate.examples.recommender to
       info.picocli;
   opens io.quorate.examples.reload to

@@ -1,7 +1,5 @@
 package io.quorate.examples.node;
 
-import com.google.gson.Gson;
-import com.google.gson.GsonBuilder;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.NodeId;
@@ -18,6 +16,7 @@ import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * {@code /cluster}: who is a member, and how one becomes or ceases to be one.
@@ -34,7 +33,6 @@ import java.util.function.Supplier;
  * <p>Both are answered once they are agreed on, and come about in the background.
  */
 final class ClusterPages {
-  private static final Gson JSON = new GsonBuilder().create();
   private static final String PATH = "/cluster";
   private static final long WAIT_SECONDS = 4;
 
@@ -119,7 +117,7 @@ final class ClusterPages {
     return new HttpReply(
         200,
         Map.of("Content-Type", "application/json"),
-        JSON.toJson(json).getBytes(StandardCharsets.UTF_8));
+        JsonMapper.shared().writeValueAsBytes(json));
   }
 
   private HttpReply enter(NodeId node, HttpRequest request) {

@@ -1,8 +1,5 @@
 package io.quorate.examples.node;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
 import java.io.IOException;
@@ -20,6 +17,8 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Sends the requests of a new node to the given members, one after the other until one answers. */
 final class JoinClient {
@@ -87,12 +86,12 @@ final class JoinClient {
   }
 
   private static Cluster parse(String text) {
-    JsonObject json = JsonParser.parseString(text).getAsJsonObject();
+    JsonNode json = JsonMapper.shared().readTree(text);
     SortedSet<NodeId> founders = new TreeSet<>();
-    json.getAsJsonArray("founders").forEach(id -> founders.add(NodeId.of(id.getAsString())));
+    json.get("founders").forEach(id -> founders.add(NodeId.of(id.asString())));
     SortedMap<NodeId, Address> addresses = new TreeMap<>();
-    for (Map.Entry<String, JsonElement> member : json.getAsJsonObject("members").entrySet()) {
-      String address = member.getValue().getAsJsonObject().get("address").getAsString();
+    for (Map.Entry<String, JsonNode> member : json.get("members").properties()) {
+      String address = member.getValue().get("address").asString();
       addresses.put(NodeId.of(member.getKey()), Address.parse(address));
     }
     return new Cluster(founders, addresses);

@@ -1,7 +1,5 @@
 package io.quorate.examples.node;
 
-import com.google.gson.Gson;
-import com.google.gson.GsonBuilder;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
@@ -47,6 +45,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * A node of a cluster: its environment, its part in each store and in the agreement on who is a
@@ -63,8 +62,6 @@ final class Node implements AutoCloseable {
           .withHandshake(Duration.ofSeconds(2))
           .withIdle(Duration.ofSeconds(6))
           .withBackoff(Duration.ofMillis(50), Duration.ofMillis(500));
-
-  private static final Gson JSON = new GsonBuilder().serializeNulls().create();
 
   private final NodeOptions options;
   private final Consumer<String> progressLine;
@@ -364,7 +361,7 @@ final class Node implements AutoCloseable {
     if (options.joins()) {
       json.put("join", progress);
     }
-    return JSON.toJson(json);
+    return JsonMapper.shared().writeValueAsString(json);
   }
 
   private static String role(Role role) {

@@ -1,6 +1,5 @@
 package io.quorate.examples.platform;
 
-import com.google.gson.GsonBuilder;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -97,6 +96,6 @@ final class Scorecard {
   }
 
   String json() {
-    return new GsonBuilder().setPrettyPrinting().create().toJson(rows);
+    return PlatformJson.writeIndented(rows);
   }
 }

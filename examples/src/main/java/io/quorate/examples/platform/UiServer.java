@@ -1,10 +1,5 @@
 package io.quorate.examples.platform;
 
-import com.google.gson.Gson;
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParseException;
-import com.google.gson.JsonParser;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -25,6 +20,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The live page, for people on this machine: bound to loopback, it answers only requests that name
@@ -36,7 +34,6 @@ final class UiServer implements AutoCloseable {
   private static final int THREADS = 4;
   private static final int MAX_WAITING = 64;
   private static final long PREDICT_SECONDS = 2;
-  private static final Gson JSON = new Gson();
 
   private static final Map<String, String> FILES =
       Map.of(
@@ -127,7 +124,7 @@ final class UiServer implements AutoCloseable {
             check(exchange, path, method);
             page.answer(exchange);
           } catch (Refused e) {
-            send(exchange, e.status, JSON.toJson(Map.of("error", e.getMessage())));
+            send(exchange, e.status, PlatformJson.write(Map.of("error", e.getMessage())));
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
           } finally {
@@ -168,12 +165,12 @@ final class UiServer implements AutoCloseable {
       }
       after = Long.parseLong(query.substring(query.indexOf('=') + 1));
     }
-    send(exchange, 200, JSON.toJson(picture.after(after)));
+    send(exchange, 200, PlatformJson.write(picture.after(after)));
   }
 
   private void predict(HttpExchange exchange)
       throws IOException, Refused, InterruptedException {
-    JsonObject request = body(exchange);
+    JsonNode request = body(exchange);
     String text = text(request, "text").strip();
     String region = text(request, "region");
     Platform platform = scene.platform();
@@ -196,7 +193,7 @@ final class UiServer implements AutoCloseable {
     reply.put("replica", answer.replica().value());
     reply.put("version", answer.prediction().version());
     reply.put("millis", (System.nanoTime() - beganNanos) / 1e6);
-    send(exchange, 200, JSON.toJson(reply));
+    send(exchange, 200, PlatformJson.write(reply));
   }
 
   /**
@@ -220,7 +217,7 @@ final class UiServer implements AutoCloseable {
   }
 
   private void act(HttpExchange exchange) throws IOException, Refused {
-    JsonObject request = body(exchange);
+    JsonNode request = body(exchange);
     try {
       String action = text(request, "action").toUpperCase(Locale.ROOT);
       controls.act(NodeId.of(text(request, "node")).value(), Controls.Action.valueOf(action));
@@ -230,7 +227,7 @@ final class UiServer implements AutoCloseable {
     send(exchange, 200, "{}");
   }
 
-  private static JsonObject body(HttpExchange exchange) throws IOException, Refused {
+  private static JsonNode body(HttpExchange exchange) throws IOException, Refused {
     String type = exchange.getRequestHeaders().getFirst("Content-Type");
     if (type == null || !type.startsWith("application/json")) {
       throw new Refused(415, "body must be application/json");
@@ -240,22 +237,22 @@ final class UiServer implements AutoCloseable {
       throw new Refused(413, "body must have at most " + MAX_BODY_BYTES + " bytes");
     }
     try {
-      JsonElement body = JsonParser.parseString(new String(bytes, StandardCharsets.UTF_8));
-      if (body.isJsonObject()) {
-        return body.getAsJsonObject();
+      JsonNode body = JsonMapper.shared().readTree(bytes);
+      if (body.isObject()) {
+        return body;
       }
-    } catch (JsonParseException e) {
+    } catch (JacksonException e) {
       throw new Refused(400, "body must be JSON");
     }
     throw new Refused(400, "body must be a JSON object");
   }
 
-  private static String text(JsonObject request, String name) throws Refused {
-    JsonElement value = request.get(name);
-    if (value == null || !value.isJsonPrimitive() || !value.getAsJsonPrimitive().isString()) {
+  private static String text(JsonNode request, String name) throws Refused {
+    JsonNode value = request.get(name);
+    if (value == null || !value.isString()) {
       throw new Refused(400, name + " must be given as text");
     }
-    return value.getAsString();
+    return value.asString();
   }
 
   private static void send(HttpExchange exchange, int status, String json) throws IOException {

@@ -2,8 +2,6 @@ package io.quorate.examples.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import io.quorate.core.process.Jvm;
 import io.quorate.examples.Main;
 import io.quorate.examples.Ports;
@@ -28,6 +26,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Nodes as real processes on this machine, each dialling each other one through a {@link Relay} of
@@ -277,15 +277,15 @@ final class NodeCluster implements AutoCloseable {
     return client.sendAsync(request(node, method, path, body, headers), BodyHandlers.ofString());
   }
 
-  JsonObject status(int node) throws Exception {
-    return JsonParser.parseString(send(node, "GET", "/status", "").body()).getAsJsonObject();
+  JsonNode status(int node) throws Exception {
+    return JsonMapper.shared().readTree(send(node, "GET", "/status", "").body());
   }
 
   /** The number of the node that leads, as node {@code asked} sees it. */
   int leader(int asked) throws Exception {
     for (int round = 0; round < 300; round++) {
-      if (!status(asked).get("leader").isJsonNull()) {
-        return Integer.parseInt(status(asked).get("leader").getAsString().substring(1));
+      if (!status(asked).get("leader").isNull()) {
+        return Integer.parseInt(status(asked).get("leader").asString().substring(1));
       }
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
     }

@@ -2,8 +2,6 @@ package io.quorate.examples.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -22,6 +20,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** A cluster of real processes that grows and shrinks while it is written to and read. */
 @Tag("campaign")
@@ -57,13 +57,13 @@ class NodeGrowthTest {
 
     // Not one operation has failed, in any store, while the node was added.
     assertThat(writers.failures).isEmpty();
-    JsonObject overview = overview(1);
-    assertThat(overview.getAsJsonObject("voters").get("strong").toString()).contains("n4");
-    assertThat(overview.getAsJsonObject("members").getAsJsonObject("n4").get("phase").getAsString())
+    JsonNode overview = overview(1);
+    assertThat(overview.get("voters").get("strong").toString()).contains("n4");
+    assertThat(overview.get("members").get("n4").get("phase").asString())
         .isEqualTo("member");
     assertThat(cluster.status(1).get("members").toString())
         .isEqualTo("[\"n1\",\"n2\",\"n3\",\"n4\"]");
-    assertThat(cluster.status(4).get("join").getAsString()).isEqualTo("done");
+    assertThat(cluster.status(4).get("join").asString()).isEqualTo("done");
 
     // An old one is killed, and its place is given up: nothing is lost.
     writers.stop();
@@ -155,16 +155,15 @@ class NodeGrowthTest {
         .isEqualTo("hello");
   }
 
-  private JsonObject overview(int node) throws Exception {
-    return JsonParser.parseString(cluster.send(node, "GET", "/cluster", "").body())
-        .getAsJsonObject();
+  private JsonNode overview(int node) throws Exception {
+    return JsonMapper.shared().readTree(cluster.send(node, "GET", "/cluster", "").body());
   }
 
   private String phase(int node, String member) {
     try {
-      JsonObject members = overview(node).getAsJsonObject("members");
+      JsonNode members = overview(node).get("members");
       return members.has(member)
-          ? members.getAsJsonObject(member).get("phase").getAsString()
+          ? members.get(member).get("phase").asString()
           : "none";
     } catch (Exception e) {
       throw new AssertionError(e);
@@ -173,7 +172,7 @@ class NodeGrowthTest {
 
   private String voters(int node) {
     try {
-      return overview(node).getAsJsonObject("voters").toString();
+      return overview(node).get("voters").toString();
     } catch (Exception e) {
       throw new AssertionError(e);
     }

@@ -3,7 +3,6 @@ package io.quorate.examples.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
-import com.google.gson.JsonObject;
 import io.quorate.examples.node.HttpConnection.Reply;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -28,6 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.FieldSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
 
 /** Tests the guarantees of the node program's HTTP interface on three real processes. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -466,25 +466,25 @@ class NodeHttpContractTest {
   void status_is_json_of_the_promised_types_and_names_one_leader() throws Exception {
     sendOnce(1, "PUT", "/strong/leader", "v");
     Set<String> leaders = new HashSet<>();
-    List<JsonObject> statuses = statusesOfOneTerm();
+    List<JsonNode> statuses = statusesOfOneTerm();
     for (int node = 1; node <= 3; node++) {
-      JsonObject status = statuses.get(node - 1);
-      assertThat(status.get("id").getAsString()).isEqualTo("n" + node);
-      assertThat(status.get("role").getAsString()).isIn("leader", "follower");
-      assertThat(status.get("term").getAsBigDecimal().scale()).isZero();
-      assertThat(status.get("commitIndex").getAsBigDecimal().scale()).isZero();
-      assertThat(status.get("members").getAsJsonArray().toString())
+      JsonNode status = statuses.get(node - 1);
+      assertThat(status.get("id").asString()).isEqualTo("n" + node);
+      assertThat(status.get("role").asString()).isIn("leader", "follower");
+      assertThat(status.get("term").decimalValue().scale()).isZero();
+      assertThat(status.get("commitIndex").decimalValue().scale()).isZero();
+      assertThat(status.get("members").toString())
           .isEqualTo("[\"n1\",\"n2\",\"n3\"]");
-      leaders.add(status.get("leader").getAsString());
+      leaders.add(status.get("leader").asString());
     }
     assertThat(leaders).hasSize(1);
   }
 
   /** Asks again after an election, which a busy machine can cause between two requests. */
-  private List<JsonObject> statusesOfOneTerm() throws Exception {
+  private List<JsonNode> statusesOfOneTerm() throws Exception {
     for (int round = 0; round < 600; round++) {
-      List<JsonObject> statuses = List.of(cluster.status(1), cluster.status(2), cluster.status(3));
-      if (statuses.stream().noneMatch(status -> status.get("leader").isJsonNull())
+      List<JsonNode> statuses = List.of(cluster.status(1), cluster.status(2), cluster.status(3));
+      if (statuses.stream().noneMatch(status -> status.get("leader").isNull())
           && statuses.stream().map(status -> status.get("term")).distinct().count() == 1) {
         return statuses;
       }

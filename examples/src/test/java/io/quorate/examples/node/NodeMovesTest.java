@@ -2,7 +2,6 @@ package io.quorate.examples.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.gson.JsonParser;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
@@ -17,6 +16,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Nodes that return with another address, as containers do, and nodes that find each other. */
 @Tag("slow")
@@ -157,12 +157,12 @@ class NodeMovesTest {
     String said = "";
     for (int round = 0; round < 1_200; round++) {
       said =
-          JsonParser.parseString(cluster.awaitStatus(node, "GET", "/cluster", "", 200).body())
-              .getAsJsonObject()
-              .getAsJsonObject("members")
-              .getAsJsonObject(member)
+          JsonMapper.shared()
+              .readTree(cluster.awaitStatus(node, "GET", "/cluster", "", 200).body())
+              .get("members")
+              .get(member)
               .get("address")
-              .getAsString();
+              .asString();
       if (said.equals(address)) {
         return;
       }
@@ -200,7 +200,7 @@ class NodeMovesTest {
     }
     cluster.awaitStatus(1, "PUT", "/recovery/members", "n1", 204);
     // The node has read the registry once it lists the second member.
-    while (cluster.status(1).getAsJsonArray("members").size() < 2) {
+    while (cluster.status(1).get("members").size() < 2) {
       Thread.sleep(50);
     }
     cluster.kill(1);

@@ -2,8 +2,6 @@ package io.quorate.examples.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -18,6 +16,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The node program as real processes, with real kills. The tests share one cluster. They pass in
@@ -125,12 +125,11 @@ class NodeProcessTest {
     restartStoppedNodes();
     cluster.awaitStatus(1, "PUT", "/strong/k", "1", 204);
 
-    JsonObject status = JsonParser.parseString(cluster.send(1, "GET", "/status", "").body())
-        .getAsJsonObject();
-    assertThat(status.keySet())
+    JsonNode status = JsonMapper.shared().readTree(cluster.send(1, "GET", "/status", "").body());
+    assertThat(status.propertyNames())
         .containsExactlyInAnyOrder("id", "role", "term", "leader", "commitIndex", "members");
-    assertThat(status.get("leader").getAsString()).matches("n[123]");
-    assertThat(status.get("commitIndex").getAsLong()).isPositive();
+    assertThat(status.get("leader").asString()).matches("n[123]");
+    assertThat(status.get("commitIndex").asLong()).isPositive();
 
     cluster.process(1).destroy();
 

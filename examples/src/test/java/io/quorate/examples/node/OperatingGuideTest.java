@@ -3,7 +3,6 @@ package io.quorate.examples.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.gson.JsonParser;
 import io.quorate.core.process.Jvm;
 import io.quorate.examples.Main;
 import io.quorate.examples.Ports;
@@ -17,6 +16,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Runs the session that the example node's page links to, on ports that are free here. */
 class OperatingGuideTest {
@@ -64,10 +64,9 @@ class OperatingGuideTest {
         .isNotEmpty()
         .allMatch(alarm -> guide.contains("| `" + alarm + "` |"));
     assertThat(
-            JsonParser.parseString(
-                    Files.readString(OperatingPages.folder().resolve("dashboard.json")))
-                .getAsJsonObject()
-                .getAsJsonArray("panels"))
+            JsonMapper.shared()
+                .readTree(Files.readString(OperatingPages.folder().resolve("dashboard.json")))
+                .get("panels"))
         .isNotEmpty();
   }
 }

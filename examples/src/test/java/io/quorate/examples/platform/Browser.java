@@ -1,8 +1,5 @@
 package io.quorate.examples.platform;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import java.awt.image.BufferedImage;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -22,6 +19,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import javax.imageio.ImageIO;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A headless Chromium with one page, asked over its DevTools protocol. Each call waits for the
@@ -31,7 +31,7 @@ final class Browser implements AutoCloseable {
   private static final Duration PATIENCE = Duration.ofMinutes(1);
 
   private final HttpClient client = HttpClient.newHttpClient();
-  private final BlockingQueue<JsonObject> replies = new LinkedBlockingQueue<>();
+  private final BlockingQueue<JsonNode> replies = new LinkedBlockingQueue<>();
   private final Process process;
   private final WebSocket socket;
   private int lastId;
@@ -83,10 +83,10 @@ final class Browser implements AutoCloseable {
     URI list = URI.create("http://127.0.0.1:" + Files.readAllLines(file).get(0) + "/json/list");
     String pages =
         client.send(HttpRequest.newBuilder(list).build(), BodyHandlers.ofString()).body();
-    for (JsonElement page : JsonParser.parseString(pages).getAsJsonArray()) {
-      JsonObject about = page.getAsJsonObject();
-      if (about.get("type").getAsString().equals("page")) {
-        return URI.create(about.get("webSocketDebuggerUrl").getAsString());
+    for (JsonNode page : JsonMapper.shared().readTree(pages)) {
+      JsonNode about = page;
+      if (about.get("type").asString().equals("page")) {
+        return URI.create(about.get("webSocketDebuggerUrl").asString());
       }
     }
     throw new IOException("the browser has no page: " + pages);
@@ -94,13 +94,13 @@ final class Browser implements AutoCloseable {
 
   /** The value of {@code script} on the page, as text. */
   String evaluate(String script) throws Exception {
-    JsonObject parameters = new JsonObject();
-    parameters.addProperty("expression", "String(" + script + ")");
-    JsonObject result = call("Runtime.evaluate", parameters);
+    ObjectNode parameters = JsonMapper.shared().createObjectNode();
+    parameters.put("expression", "String(" + script + ")");
+    JsonNode result = call("Runtime.evaluate", parameters);
     if (result.has("exceptionDetails")) {
       throw new IllegalArgumentException(script + ": " + result.get("exceptionDetails"));
     }
-    return result.getAsJsonObject("result").get("value").getAsString();
+    return result.get("result").get("value").asString();
   }
 
   /** Waits until {@code script} is true on the page. */
@@ -133,38 +133,38 @@ final class Browser implements AutoCloseable {
   }
 
   private void mouse(String what) throws Exception {
-    JsonObject event = new JsonObject();
-    event.addProperty("type", what);
-    event.addProperty("x", mouseX);
-    event.addProperty("y", mouseY);
-    event.addProperty("button", "left");
-    event.addProperty("clickCount", 1);
+    ObjectNode event = JsonMapper.shared().createObjectNode();
+    event.put("type", what);
+    event.put("x", mouseX);
+    event.put("y", mouseY);
+    event.put("button", "left");
+    event.put("clickCount", 1);
     call("Input.dispatchMouseEvent", event);
   }
 
   /** Types into what has the focus. */
   void type(String text) throws Exception {
-    JsonObject parameters = new JsonObject();
-    parameters.addProperty("text", text);
+    ObjectNode parameters = JsonMapper.shared().createObjectNode();
+    parameters.put("text", text);
     call("Input.insertText", parameters);
   }
 
   BufferedImage screenshot() throws Exception {
-    String png = call("Page.captureScreenshot", new JsonObject()).get("data").getAsString();
+    String png = call("Page.captureScreenshot", JsonMapper.shared().createObjectNode()).get("data").asString();
     return ImageIO.read(new ByteArrayInputStream(Base64.getDecoder().decode(png)));
   }
 
-  private JsonObject call(String method, JsonObject parameters) throws Exception {
-    JsonObject request = new JsonObject();
-    request.addProperty("id", ++lastId);
-    request.addProperty("method", method);
-    request.add("params", parameters);
+  private JsonNode call(String method, JsonNode parameters) throws Exception {
+    ObjectNode request = JsonMapper.shared().createObjectNode();
+    request.put("id", ++lastId);
+    request.put("method", method);
+    request.set("params", parameters);
     socket.sendText(request.toString(), true).get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-    JsonObject reply = replies.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-    if (reply == null || reply.get("id").getAsInt() != lastId || !reply.has("result")) {
+    JsonNode reply = replies.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    if (reply == null || reply.get("id").asInt() != lastId || !reply.has("result")) {
       throw new IOException(method + " was answered by " + reply);
     }
-    return reply.getAsJsonObject("result");
+    return reply.get("result");
   }
 
   @Override
@@ -182,7 +182,7 @@ final class Browser implements AutoCloseable {
     public CompletionStage<?> onText(WebSocket socket, CharSequence part, boolean last) {
       parts.append(part);
       if (last) {
-        JsonObject message = JsonParser.parseString(parts.toString()).getAsJsonObject();
+        JsonNode message = JsonMapper.shared().readTree(parts.toString());
         parts.setLength(0);
         if (message.has("id")) {
           replies.add(message);

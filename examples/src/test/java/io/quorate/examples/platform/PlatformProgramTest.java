@@ -2,9 +2,6 @@ package io.quorate.examples.platform;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import io.quorate.examples.readme.ShownOutput;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -20,6 +17,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Runs the whole story. What depends on the speed of the machine (latency, availability, times) is
@@ -117,9 +116,9 @@ class PlatformProgramTest {
 
   private static Map<String, Boolean> met(Path json) throws Exception {
     Map<String, Boolean> met = new TreeMap<>();
-    for (JsonElement row : JsonParser.parseString(Files.readString(json)).getAsJsonArray()) {
-      JsonObject object = row.getAsJsonObject();
-      met.put(object.get("requirement").getAsString(), object.get("met").getAsBoolean());
+    for (JsonNode row : JsonMapper.shared().readTree(Files.readString(json))) {
+      JsonNode object = row;
+      met.put(object.get("requirement").asString(), object.get("met").asBoolean());
     }
     return met;
   }

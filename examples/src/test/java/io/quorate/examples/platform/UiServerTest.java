@@ -3,10 +3,6 @@ package io.quorate.examples.platform;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import java.awt.Color;
 import java.awt.image.BufferedImage;
 import java.io.OutputStream;
@@ -35,6 +31,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** The live page of a platform that serves: over HTTP, and in a browser where there is one. */
 @Tag("alone")
@@ -101,15 +99,15 @@ class UiServerTest {
             .POST(BodyPublishers.ofString(body)));
   }
 
-  private static JsonObject state() throws Exception {
-    return JsonParser.parseString(get("state").body()).getAsJsonObject();
+  private static JsonNode state() throws Exception {
+    return JsonMapper.shared().readTree(get("state").body());
   }
 
-  private static Optional<JsonObject> node(String id) throws Exception {
-    for (JsonElement region : state().getAsJsonArray("regions")) {
-      for (JsonElement node : region.getAsJsonObject().getAsJsonArray("nodes")) {
-        if (node.getAsJsonObject().get("id").getAsString().equals(id)) {
-          return Optional.of(node.getAsJsonObject());
+  private static Optional<JsonNode> node(String id) throws Exception {
+    for (JsonNode region : state().get("regions")) {
+      for (JsonNode node : region.get("nodes")) {
+        if (node.get("id").asString().equals(id)) {
+          return Optional.of(node);
         }
       }
     }
@@ -125,8 +123,8 @@ class UiServerTest {
   private static void awaitNode(String id, String property, String value) throws Exception {
     Waiting.until(
         () -> {
-          JsonElement found = node(id).orElseThrow().get(property);
-          return found != null && found.getAsString().equals(value);
+          JsonNode found = node(id).orElseThrow().get(property);
+          return found != null && found.asString().equals(value);
         },
         SOON,
         id + " to have " + property + " " + value);
@@ -147,51 +145,52 @@ class UiServerTest {
 
   @Test
   void the_state_shows_regions_nodes_leaders_ring_breakers_and_routes() throws Exception {
-    JsonObject state = state();
+    JsonNode state = state();
 
-    JsonArray regions = state.getAsJsonArray("regions");
+    JsonNode regions = state.get("regions");
     assertThat(regions).hasSize(3);
-    assertThat(regions.get(0).getAsJsonObject().getAsJsonArray("nodes")).hasSize(2);
-    assertThat(regions.get(0).getAsJsonObject().getAsJsonObject("routes").keySet())
+    assertThat(regions.get(0).get("nodes")).hasSize(2);
+    assertThat(regions.get(0).get("routes").propertyNames())
         .containsExactly("eu", "us", "ap");
-    assertThat(state.getAsJsonObject("ring").getAsJsonArray("owners")).hasSize(360);
+    assertThat(state.get("ring").get("owners")).hasSize(360);
     assertThat(state.toString()).contains("\"role\":\"leader\"", "\"role\":\"follower\"");
-    assertThat(node("us-serve-1").orElseThrow().keySet())
+    assertThat(node("us-serve-1").orElseThrow().propertyNames())
         .contains("version", "state", "breaker", "mood");
   }
 
   @Test
   void only_lines_that_were_not_seen_before_are_sent() throws Exception {
     scene.chronicle.event("something new");
-    JsonArray lines = state().getAsJsonArray("lines");
-    long last = lines.get(lines.size() - 1).getAsJsonObject().get("number").getAsLong();
+    JsonNode lines = state().get("lines");
+    assertThat(lines.get(0).propertyNames()).containsExactly("number", "seconds", "isTitle", "text");
+    long last = lines.get(lines.size() - 1).get("number").asLong();
 
-    JsonObject later =
-        JsonParser.parseString(get("state?after=" + last).body()).getAsJsonObject();
+    JsonNode later =
+        JsonMapper.shared().readTree(get("state?after=" + last).body());
 
-    assertThat(later.getAsJsonArray("lines")).isEmpty();
+    assertThat(later.get("lines")).isEmpty();
   }
 
   @Test
   void a_question_is_answered_with_replica_version_and_time() throws Exception {
     // After a test that has killed a replica there, a part of the users are sent elsewhere.
     Waiting.until(
-        () -> ask("us").get("replica").getAsString().startsWith("us-serve-"),
+        () -> ask("us").get("replica").asString().startsWith("us-serve-"),
         SOON,
         "an answer from the users' region");
-    JsonObject reply = ask("us");
+    JsonNode reply = ask("us");
 
-    assertThat(reply.get("answer").getAsString()).isIn("left", "<right>");
-    assertThat(reply.get("replica").getAsString()).contains("-serve-");
-    assertThat(reply.get("version").getAsInt()).isEqualTo(1);
-    assertThat(reply.get("millis").getAsDouble()).isPositive();
+    assertThat(reply.get("answer").asString()).isIn("left", "<right>");
+    assertThat(reply.get("replica").asString()).contains("-serve-");
+    assertThat(reply.get("version").asInt()).isEqualTo(1);
+    assertThat(reply.get("millis").asDouble()).isPositive();
   }
 
-  private static JsonObject ask(String region) throws Exception {
+  private static JsonNode ask(String region) throws Exception {
     HttpResponse<String> reply =
         post("predict", "{\"text\":\"90,3\",\"region\":\"" + region + "\"}");
     assertThat(reply.statusCode()).as(reply.body()).isEqualTo(200);
-    return JsonParser.parseString(reply.body()).getAsJsonObject();
+    return JsonMapper.shared().readTree(reply.body());
   }
 
   @Test
@@ -202,7 +201,7 @@ class UiServerTest {
       assertThat(reply.statusCode()).isEqualTo(400);
     }
 
-    assertThat(node("ap-serve-1").orElseThrow().get("failures").getAsInt()).isZero();
+    assertThat(node("ap-serve-1").orElseThrow().get("failures").asInt()).isZero();
   }
 
   @Test
@@ -224,8 +223,8 @@ class UiServerTest {
 
   private static void assertRefused(HttpResponse<String> reply, int status, String reason) {
     assertThat(reply.statusCode()).as(reply.body()).isEqualTo(status);
-    JsonObject body = JsonParser.parseString(reply.body()).getAsJsonObject();
-    assertThat(body.get("error").getAsString()).contains(reason);
+    JsonNode body = JsonMapper.shared().readTree(reply.body());
+    assertThat(body.get("error").asString()).contains(reason);
   }
 
   /** As a page would that has its name point to this machine. */
@@ -269,7 +268,7 @@ class UiServerTest {
     awaitNode("ap-serve-2", "up", "true");
     awaitNode("ap-serve-2", "version", "1");
 
-    assertThat(state().getAsJsonArray("lines").toString())
+    assertThat(state().get("lines").toString())
         .contains("manual action: ap-serve-2 is killed", "manual action: us-serve-2 is cut off");
   }
 

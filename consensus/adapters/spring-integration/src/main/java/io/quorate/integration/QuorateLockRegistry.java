@@ -16,7 +16,7 @@ import org.springframework.integration.support.locks.LockRegistry;
  * process renews it; if the process dies, the lock is free after ten seconds. {@code unlock} throws
  * a {@link java.util.ConcurrentModificationException} if the lock was lost in the meantime.
  */
-public final class QuorateLockRegistry implements LockRegistry {
+public final class QuorateLockRegistry implements LockRegistry<Lock> {
   private final Coordination coordination;
 
   /** The locks that each thread holds, by key. */

@@ -35,7 +35,7 @@ class QuorateLockRegistryTest {
 
   @TempDir private Path directory;
   private List<Environment> nodes;
-  private final List<LockRegistry> registries = new ArrayList<>();
+  private final List<LockRegistry<Lock>> registries = new ArrayList<>();
 
   @BeforeEach
   void openNodes() {
@@ -44,7 +44,7 @@ class QuorateLockRegistryTest {
     nodes.forEach(node -> registries.add(open(node, members)));
   }
 
-  private static LockRegistry open(Environment environment, List<NodeId> members) {
+  private static LockRegistry<Lock> open(Environment environment, List<NodeId> members) {
     return new QuorateLockRegistry(Coordination.open(Raft.open(environment), members));
   }
 
@@ -59,7 +59,7 @@ class QuorateLockRegistryTest {
     ClusterOptions options = ClusterOptions.of("d", "d=" + node.transport().address());
     try (Cluster cluster = Cluster.open(node, options)) {
       cluster.ready().join();
-      LockRegistry locks = new QuorateLockRegistry(cluster.coordination());
+      LockRegistry<Lock> locks = new QuorateLockRegistry(cluster.coordination());
 
       assertThat(locks.obtain(KEY).tryLock()).isTrue();
       assertThat(CompletableFuture.supplyAsync(() -> locks.obtain(KEY).tryLock()).join()).isFalse();
@@ -68,7 +68,7 @@ class QuorateLockRegistryTest {
 
   @Test
   void one_thread_of_all_nodes_has_the_lock_however_often_it_acquires_it() throws Exception {
-    LockRegistry mine = registries.get(0);
+    LockRegistry<Lock> mine = registries.get(0);
     mine.obtain(KEY).lock();
     assertThat(mine.obtain(KEY).tryLock()).isTrue();
     mine.obtain(KEY).unlock();

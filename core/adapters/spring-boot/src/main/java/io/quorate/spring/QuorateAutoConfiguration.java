@@ -41,7 +41,6 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
@@ -64,7 +63,6 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 @AutoConfiguration(
     afterName = {
       "org.springframework.boot.autoconfigure.aop.AopAutoConfiguration",
-      "org.springframework.boot.actuate.autoconfigure.metrics.CompositeMeterRegistryAutoConfiguration",
       "org.springframework.boot.micrometer.metrics.autoconfigure.CompositeMeterRegistryAutoConfiguration"
     })
 @EnableConfigurationProperties({
@@ -387,34 +385,18 @@ public class QuorateAutoConfiguration {
     }
   }
 
-  /** The health indicator for Spring Boot 3. */
-  @Configuration(proxyBeanMethods = false)
-  @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
-  @Conditional(HealthEnabled.class)
-  static class Boot3 {
-    @Bean
-    Boot3Health quorateHealthIndicator(
-        NodeAdminHolder admin,
-        List<BreakerRegistry> breakers,
-        QuorateGuards guards,
-        TopicLifecycle topics) {
-      return new Boot3Health(new QuorateHealth(admin, breakers, guards, topics));
-    }
-  }
-
-  /** The health indicator for Spring Boot 4. */
+  /** The health indicator. */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
-  @ConditionalOnMissingClass("org.springframework.boot.actuate.health.HealthIndicator")
   @Conditional(HealthEnabled.class)
-  static class Boot4 {
+  static class HealthConfiguration {
     @Bean
-    Boot4Health quorateHealthIndicator(
+    QuorateHealthIndicator quorateHealthIndicator(
         NodeAdminHolder admin,
         List<BreakerRegistry> breakers,
         QuorateGuards guards,
         TopicLifecycle topics) {
-      return new Boot4Health(new QuorateHealth(admin, breakers, guards, topics));
+      return new QuorateHealthIndicator(new QuorateHealth(admin, breakers, guards, topics));
     }
   }
 }

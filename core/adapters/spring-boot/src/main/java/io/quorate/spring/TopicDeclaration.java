@@ -136,6 +136,15 @@ record TopicDeclaration(
       this.settings = settings;
     }
 
+    /** Spring binds an empty variable, such as {@code QUORATE_TOPICS_PREFIX}, to empty settings. */
+    @Override
+    public Object onSuccess(
+        ConfigurationPropertyName name, Bindable<?> target, BindContext context, Object result) {
+      return DEFAULTS.equals(result) && !isInFile(name)
+          ? null
+          : super.onSuccess(name, target, context, result);
+    }
+
     @Override
     public Object onFailure(
         ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error)

@@ -224,7 +224,7 @@ class GuardedTest {
               .isInstanceOf(RejectedException.CircuitOpen.class);
           assertThatThrownBy(() -> guard(context).call(() -> "ranked"))
               .isInstanceOf(RejectedException.CircuitOpen.class);
-          assertThat(context.getBean(Boot3Health.class).health().getDetails())
+          assertThat(context.getBean(QuorateHealthIndicator.class).health().getDetails())
               .containsEntry("openBreakers", List.of("ranker"))
               .containsEntry("guards", Map.of("ranker", "OPEN"));
           SimpleMeterRegistry registry = context.getBean(SimpleMeterRegistry.class);

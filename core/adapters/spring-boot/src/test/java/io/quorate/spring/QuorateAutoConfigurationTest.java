@@ -231,7 +231,7 @@ class QuorateAutoConfigurationTest {
           assertThat(context.getBean(SharedLimit.class).acquire(1, timeout).join()).isTrue();
           assertThat(context.getBean(NodeList.class).current().join())
               .containsExactly(NodeId.of("local"));
-          assertThat(context.getBean(Boot3Health.class).node().details())
+          assertThat(context.getBean(QuorateHealthIndicator.class).node().details())
               .containsKey("coordination");
         });
   }
@@ -568,9 +568,10 @@ class QuorateAutoConfigurationTest {
       }
       store.ended().get(1, TimeUnit.MINUTES);
       context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
-      assertThat(context.getBean(Boot3Health.class).node().state().condition())
+      assertThat(context.getBean(QuorateHealthIndicator.class).node().state().condition())
           .isEqualTo(QuorateHealth.Condition.UP);
-      assertThat(context.getBean(Boot3Health.class).node().details()).doesNotContainKey("prices");
+      assertThat(context.getBean(QuorateHealthIndicator.class).node().details())
+          .doesNotContainKey("prices");
     });
   }
 
@@ -584,7 +585,7 @@ class QuorateAutoConfigurationTest {
       Admin.of(cluster.environment())
           .register("quorum", "features", () -> CompletableFuture.completedFuture(alone));
 
-      QuorateHealth.State state = context.getBean(Boot3Health.class).node().state();
+      QuorateHealth.State state = context.getBean(QuorateHealthIndicator.class).node().state();
 
       assertThat(state.condition()).isEqualTo(QuorateHealth.Condition.OUT_OF_SERVICE);
       assertThat(state.details()).containsEntry("problem", "quorum features has no quorum");
@@ -699,7 +700,8 @@ class QuorateAutoConfigurationTest {
       application
           .withParent(parent)
           .run(child ->
-              assertThat(child.getBean(Boot3Health.class).node().details()).containsKey("prices"));
+              assertThat(child.getBean(QuorateHealthIndicator.class).node().details())
+                  .containsKey("prices"));
     });
   }
 
@@ -732,7 +734,7 @@ class QuorateAutoConfigurationTest {
     clients()
         .run(context -> {
           context.getBean("outer", BreakerRegistry.class).breaker("mail").forceOpen();
-          assertThat(context.getBean(Boot3Health.class).node().details())
+          assertThat(context.getBean(QuorateHealthIndicator.class).node().details())
               .containsEntry("openBreakers", List.of("mail"));
         });
   }
