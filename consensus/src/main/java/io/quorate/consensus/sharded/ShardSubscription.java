@@ -2,8 +2,8 @@ package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
+import io.quorate.consensus.store.typed.WatchListener;
 import io.quorate.core.Environment;
-import io.quorate.core.Metrics;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import java.util.ArrayDeque;
@@ -13,8 +13,6 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A subscription to the changes of one shard, or of all. The shards report on event loops into one
@@ -22,7 +20,6 @@ import org.slf4j.LoggerFactory;
  * suspended. Thread-safe.
  */
 final class ShardSubscription<K, V> implements StoreWatch {
-  private static final Logger log = LoggerFactory.getLogger(ShardSubscription.class);
   private static final long MAX_QUEUED_BYTES = 4L << 20;
 
   /** The heap that a queued event takes besides its key and its value. */
@@ -32,9 +29,7 @@ final class ShardSubscription<K, V> implements StoreWatch {
   private static final int EVENTS_PER_TASK = 256;
 
   private final Environment environment;
-  private final StoreCodecs<K, V> codecs;
-  private final Consumer<? super StoreEvent<K, V>> listener;
-  private final Metrics.Counter failures;
+  private final WatchListener<K, V> listener;
   private final List<StoreWatch> watches = new ArrayList<>();
   private final CompletableFuture<Long> begun = new CompletableFuture<>();
   private final CompletableFuture<Throwable> ended = new CompletableFuture<>();
@@ -56,9 +51,7 @@ final class ShardSubscription<K, V> implements StoreWatch {
       StoreCodecs<K, V> codecs,
       Consumer<? super StoreEvent<K, V>> listener) {
     this.environment = environment;
-    this.codecs = codecs;
-    this.listener = listener;
-    this.failures = environment.metrics().counter("listener_failures_total", "kind", "store watch");
+    this.listener = new WatchListener<>(environment, codecs::key, codecs::value, listener);
   }
 
   /**
@@ -157,13 +150,7 @@ final class ShardSubscription<K, V> implements StoreWatch {
       if (event == null) {
         return;
       }
-      try {
-        listener.accept(decode(event));
-      } catch (Throwable e) {
-        // A failure of the listener or of a codec, even an error, affects no other event.
-        failures.increment();
-        log.error("store watcher failed listener={}", listener.getClass().getName(), e);
-      }
+      WatchListener.pass(event, listener);
     }
     deliverLater();
   }
@@ -180,18 +167,6 @@ final class ShardSubscription<K, V> implements StoreWatch {
       suspended.clear();
     }
     return event;
-  }
-
-  private StoreEvent<K, V> decode(StoreEvent<byte[], byte[]> event) {
-    if (event instanceof StoreEvent.Put<byte[], byte[]> put) {
-      return new StoreEvent.Put<>(codecs.key(put.key()), codecs.value(put.value()), put.version());
-    } else if (event instanceof StoreEvent.Deleted<byte[], byte[]> deleted) {
-      return new StoreEvent.Deleted<>(
-          codecs.key(deleted.key()), deleted.version(), deleted.expired());
-    } else if (event instanceof StoreEvent.Gap<byte[], byte[]> gap) {
-      return new StoreEvent.Gap<>(gap.resumeIndex());
-    }
-    throw new AssertionError("unhandled event " + event);
   }
 
   @Override

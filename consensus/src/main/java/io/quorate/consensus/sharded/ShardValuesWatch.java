@@ -13,6 +13,7 @@ import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.consensus.store.state.ScanRange;
 import io.quorate.consensus.store.state.StoreRecord;
+import io.quorate.consensus.store.typed.WatchListener;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import java.util.OptionalLong;
@@ -82,25 +83,13 @@ final class ShardValuesWatch implements StoreWatch {
               shard,
               keys.from(fromIndex),
               (source, event) -> {
-                pass(event, changes);
+                WatchListener.pass(event, changes);
                 subscription.suspendIfFull(source);
               });
       watch
           .failure()
           .whenComplete((reason, broken) -> changes.failed(reason != null ? reason : broken));
       return watch.begin(OptionalLong.empty());
-    }
-
-    private static void pass(StoreEvent<byte[], byte[]> event, StoreAccess.PageReader changes) {
-      if (event instanceof StoreEvent.Put<byte[], byte[]> put) {
-        changes.change(new KeyChange(put.version(), put.key(), put.value(), false));
-      } else if (event instanceof StoreEvent.Deleted<byte[], byte[]> deleted) {
-        changes.change(new KeyChange(deleted.version(), deleted.key(), null, deleted.expired()));
-      } else if (event instanceof StoreEvent.Gap<byte[], byte[]> gap) {
-        changes.gap(gap.resumeIndex());
-      } else {
-        throw new AssertionError("unhandled event " + event);
-      }
     }
   }
 

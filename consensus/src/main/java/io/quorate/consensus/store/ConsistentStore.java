@@ -477,7 +477,9 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         CallbackObserver.of(access.environment()).observe("watch of a store", listener);
     ActiveStoreWatch watching =
         new ActiveStoreWatch(
-            access, filter, new WatchListener<>(access.environment(), keys, values, observed));
+            access,
+            filter,
+            new WatchListener<>(access.environment(), keys::decode, values::decode, observed));
     if (options.presentValues()) {
       return watching.beginWithValues();
     } else if (options.fromIndex().isPresent()) {

@@ -5,32 +5,46 @@ import io.quorate.consensus.store.access.StoreAccess;
 import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
-import io.quorate.core.codec.Codec;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Calls a user's listener for each change. Exceptions, and values that its codecs cannot decode,
- * are logged and counted; the next change is delivered all the same.
+ * Decodes each change, and calls a user's listener. A value that cannot be decoded is delivered as
+ * {@link StoreEvent.Unreadable}. Such values, undecodable keys and the listener's exceptions are
+ * logged and counted; the next change is delivered all the same.
  */
 public final class WatchListener<K, V> implements StoreAccess.PageReader {
   private static final Logger log = LoggerFactory.getLogger(WatchListener.class);
 
-  private final Codec<K> keys;
-  private final Codec<V> values;
+  private final Function<byte[], K> keys;
+  private final Function<byte[], V> values;
   private final Consumer<? super StoreEvent<K, V>> listener;
   private final Metrics.Counter failures;
 
   public WatchListener(
       Environment environment,
-      Codec<K> keys,
-      Codec<V> values,
+      Function<byte[], K> keys,
+      Function<byte[], V> values,
       Consumer<? super StoreEvent<K, V>> listener) {
     this.keys = keys;
     this.values = values;
     this.listener = listener;
     this.failures = environment.metrics().counter("listener_failures_total", "kind", "store watch");
+  }
+
+  /** Passes an event of a store of bytes to {@code reader}. */
+  public static void pass(StoreEvent<byte[], byte[]> event, StoreAccess.PageReader reader) {
+    switch (event) {
+      case StoreEvent.Put(byte[] key, byte[] value, long version) ->
+          reader.change(new KeyChange(version, key, value, false));
+      case StoreEvent.Deleted(byte[] key, long version, boolean expired) ->
+          reader.change(new KeyChange(version, key, null, expired));
+      case StoreEvent.Gap(long resumeIndex) -> reader.gap(resumeIndex);
+      case StoreEvent.Unreadable(_, _, Throwable failure) ->
+          throw new AssertionError("bytes need no decoding", failure);
+    }
   }
 
   @Override
@@ -48,16 +62,27 @@ public final class WatchListener<K, V> implements StoreAccess.PageReader {
       call.run();
     } catch (Throwable e) {
       // A failure of the listener, even an error, affects no other.
-      failures.increment();
-      log.error(
-          "store watcher failed index={} listener={}", index, listener.getClass().getName(), e);
+      note(index, e);
     }
   }
 
+  private void note(long index, Throwable failure) {
+    failures.increment();
+    log.error(
+        "store watcher failed index={} listener={}", index, listener.getClass().getName(), failure);
+  }
+
   private StoreEvent<K, V> event(KeyChange change) {
-    K key = keys.decode(change.key());
-    return change.value() == null
-        ? new StoreEvent.Deleted<>(key, change.index(), change.expired())
-        : new StoreEvent.Put<>(key, values.decode(change.value()), change.index());
+    K key = keys.apply(change.key());
+    if (change.value() == null) {
+      return new StoreEvent.Deleted<>(key, change.index(), change.expired());
+    }
+    try {
+      return new StoreEvent.Put<>(key, values.apply(change.value()), change.index());
+    } catch (Throwable e) {
+      // A codec may also fail with an error, such as that of a missing class.
+      note(change.index(), e);
+      return new StoreEvent.Unreadable<>(key, change.index(), e);
+    }
   }
 }
