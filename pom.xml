@@ -329,6 +329,10 @@
             <!-- Netty encrypts each TLS key in memory, which otherwise takes longer than most tests. -->
             <argLine>-ea -Xmx${test.heap} -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args} ${test.jvm.opens} ${test.jvm.machine} ${test.jvm.agent}</argLine>
             <groups>${test.tags}</groups>
+            <!-- ONNX Runtime would upload telemetry, and some tests load it without the adapter. -->
+            <environmentVariables>
+              <ORT_DISABLE_TELEMETRY>1</ORT_DISABLE_TELEMETRY>
+            </environmentVariables>
             <!-- Ends a test that hangs, and none that a busy machine slows down. -->
             <properties>
               <configurationParameters>

@@ -16,8 +16,8 @@
   <description>Trained models as ONNX, and replicas that serve them behind a balancer</description>
 
   <properties>
-    <!-- The last release without an uploader of telemetry. That of 1.29 is on by default, and Java cannot prevent its start. -->
-    <onnxruntime.version>1.28.0</onnxruntime.version>
+    <!-- It uploads telemetry by default. OrtTelemetrySwitch turns that off; check it after each update. -->
+    <onnxruntime.version>1.32.0</onnxruntime.version>
   </properties>
 
   <dependencies>

@@ -264,6 +264,11 @@ final class LayoutOperatorRules {
     String transformation = node.text("coordinate_transformation_mode");
     require(!node.has("axes") && !transformation.startsWith("tf_"));
     require(List.of("", "stretch").contains(node.text("keep_aspect_ratio_policy")));
+    // Below four axes, the runtime adds the next row with a weight of 0, and 0 times NaN is NaN.
+    require(
+        List.of("", "nearest").contains(node.text("mode"))
+            || !call.data().hasRows()
+            || (call.data().rank() >= 4 && call.data().rowAxis() == 0));
     if (!call.has(3)) {
       return scaled(call.data(), call.input(call.opset() < 11 ? 1 : 2).sizes());
     }

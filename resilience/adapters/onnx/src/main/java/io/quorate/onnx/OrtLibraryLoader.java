@@ -24,7 +24,7 @@ final class OrtLibraryLoader {
 
   /** Loads on first use. A failure is kept, since the JVM reports its cause only once. */
   private static final class Attempt {
-    static final Supplier<OrtEnvironment> RESULT = tryLoad();
+    static final Supplier<OrtEnvironment> RESULT = tryLoad(OrtLibraryLoader::load);
   }
 
   private OrtLibraryLoader() {}
@@ -38,9 +38,17 @@ final class OrtLibraryLoader {
     return Attempt.RESULT.get();
   }
 
-  private static Supplier<OrtEnvironment> tryLoad() {
+  /** Runs {@code load} with telemetry off. The result returns the runtime, or throws the reason. */
+  static Supplier<OrtEnvironment> tryLoad(Supplier<OrtEnvironment> load) {
     try {
-      OrtEnvironment runtime = load();
+      OrtTelemetrySwitch.turnOff();
+    } catch (IllegalStateException e) {
+      return () -> {
+        throw new IllegalStateException(e.getMessage(), e);
+      };
+    }
+    try {
+      OrtEnvironment runtime = load.get();
       return () -> runtime;
     } catch (LinkageError | RuntimeException e) {
       Throwable root = e;

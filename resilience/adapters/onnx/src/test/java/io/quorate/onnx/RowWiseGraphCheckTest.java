@@ -1,5 +1,7 @@
 package io.quorate.onnx;
 
+import static io.quorate.onnx.TextGraphs.gaussians;
+import static io.quorate.onnx.TextGraphs.model;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -7,14 +9,11 @@ import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -22,76 +21,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class RowWiseGraphCheckTest {
   private static final int ROWS = 4;
-
-  /** Constant vectors of integers. */
-  private static final Map<String, List<Long>> VECTORS =
-      Map.of(
-          "zero", List.of(0L),
-          "one", List.of(1L),
-          "rest", List.of(-1L),
-          "byTwo", List.of(-1L, 2L),
-          "byFour", List.of(-1L, 4L),
-          "fourRows", List.of(4L, -1L),
-          "cube", List.of(0L, 2L, 2L),
-          "columns", List.of(0L, 1L, 0L, 1L),
-          "shifted", List.of(1L, 0L, -1L, 0L));
-
-  /** Parses a node such as {@code y Softmax h axis=1}; a prefix of the operator is its domain. */
-  private static OnnxProtoBuilder node(String text) {
-    List<String> words = List.of(text.strip().split(" "));
-    String operator = words.get(1);
-    int colon = operator.indexOf(':');
-    OnnxProtoBuilder node =
-        new OnnxProtoBuilder()
-            .text(4, operator.substring(colon + 1))
-            .text(7, operator.substring(0, Math.max(0, colon)));
-    List.of(words.get(0).split("&")).forEach(output -> node.text(2, output));
-    for (String word : words.subList(2, words.size())) {
-      int sign = word.indexOf('=');
-      if (sign < 0) {
-        node.text(1, word);
-        continue;
-      }
-      String name = word.substring(0, sign);
-      boolean isList = List.of("axes", "perm", "kernel_shape").contains(name);
-      OnnxProtoBuilder attribute = new OnnxProtoBuilder().text(1, name).number(20, isList ? 7 : 2);
-      List.of(word.substring(sign + 1).split("/"))
-          .forEach(value -> attribute.number(isList ? 8 : 3, Long.parseLong(value)));
-      node.message(5, attribute);
-    }
-    return node;
-  }
-
-  private static OnnxProtoBuilder weights(String name, int... shape) {
-    OnnxProtoBuilder tensor = new OnnxProtoBuilder().text(8, name).number(2, 1);
-    IntStream.of(shape).forEach(size -> tensor.number(1, size));
-    float[] values = gaussians(IntStream.of(shape).reduce(1, (a, b) -> a * b), new Random(1));
-    ByteBuffer raw = ByteBuffer.allocate(4 * values.length).order(ByteOrder.LITTLE_ENDIAN);
-    raw.asFloatBuffer().put(values);
-    return tensor.bytes(9, raw.array());
-  }
-
-  /** A graph from {@code x}, which has four floats in each row, to {@code y} of any shape. */
-  private static byte[] model(String nodes) {
-    OnnxProtoBuilder graph = new OnnxProtoBuilder().text(2, "graph");
-    List.of(nodes.split(";")).forEach(text -> graph.message(1, node(text)));
-    graph.message(5, weights("matrix", 4, 4)).message(5, weights("vector", 4));
-    graph.message(5, weights("filters", 2, 2, 1)).message(5, weights("scalar"));
-    VECTORS.forEach((name, values) -> {
-      OnnxProtoBuilder tensor = new OnnxProtoBuilder().text(8, name).number(2, 7);
-      values.forEach(value -> tensor.number(7, value));
-      graph.message(5, tensor.number(1, values.size()));
-    });
-    OnnxProtoBuilder floats =
-        new OnnxProtoBuilder().message(1, new OnnxProtoBuilder().number(1, 1));
-    graph.message(11, new OnnxProtoBuilder().text(1, "x").message(2, floats));
-    graph.message(12, new OnnxProtoBuilder().text(1, "y").message(2, floats));
-    return new OnnxProtoBuilder()
-        .number(1, 8)
-        .message(7, graph)
-        .message(8, new OnnxProtoBuilder().number(2, 17))
-        .toByteArray();
-  }
 
   private static Optional<String> obstacle(byte[] model, int fixedRows) throws IOException {
     return RowWiseGraphCheck.obstacle(
@@ -168,6 +97,9 @@ class RowWiseGraphCheckTest {
     "q&s&z DynamicQuantizeLinear x; y DequantizeLinear q s z, DynamicQuantizeLinear",
     "y DequantizeLinear x vector axis=0, DequantizeLinear",
     "v MatMul x vector; y ai.onnx.ml:Normalizer v, ai.onnx.ml.Normalizer",
+    "c Reshape x cube; y Resize c _ series mode=linear, Resize",
+    "y Resize x _ table mode=cubic, Resize",
+    "c Reshape x square; t Transpose c perm=1/0/2/3; y Resize t _ images mode=linear, Resize",
     "y If one, If"
   })
   void the_proof_names_the_operator_that_may_combine_rows(String nodes, String operator)
@@ -220,13 +152,5 @@ class RowWiseGraphCheckTest {
       assertThat((float[]) stepwise.predict(request).get(0).get("y").values())
           .isEqualTo((float[]) whole.predict(request).get(0).get("y").values());
     }
-  }
-
-  private static float[] gaussians(int count, Random random) {
-    float[] values = new float[count];
-    for (int i = 0; i < count; i++) {
-      values[i] = (float) random.nextGaussian() / 5;
-    }
-    return values;
   }
 }
