@@ -16,7 +16,7 @@
   <description>A server and a client of the HTTP protocol of Triton and KServe</description>
 
   <properties>
-    <jackson.version>2.23.1</jackson.version>
+    <jackson.version>3.3.1</jackson.version>
   </properties>
 
   <dependencies>
@@ -36,7 +36,7 @@
     </dependency>
     <!-- Streaming JSON with limits on depth and length; it has no dependencies. -->
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
+      <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
       <version>${jackson.version}</version>
     </dependency>

@@ -1,11 +1,9 @@
 package io.quorate.inference;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import io.quorate.inference.InferenceService.ModelName;
 import io.quorate.resilience.RealTime;
 import io.quorate.resilience.serving.ModelServer;
-import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +13,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import tools.jackson.core.JsonGenerator;
 
 /** Maps HTTP requests to the operations of the protocol. Thread-safe. */
 final class HttpInferenceRouter {
@@ -104,14 +103,14 @@ final class HttpInferenceRouter {
           .isReady()
           .thenApply(ready ->
               InferenceHttpResponse.of(
-                  ready ? 200 : 503, json -> json.writeBooleanField("ready", ready)));
+                  ready ? 200 : 503, json -> json.writeBooleanProperty("ready", ready)));
     }
     boolean isLive = service.isLive();
     return CompletableFuture.completedFuture(
         path.isEmpty()
             ? JsonMetadataWriter.server(options.repository())
             : InferenceHttpResponse.of(
-                isLive ? 200 : 503, json -> json.writeBooleanField("live", isLive)));
+                isLive ? 200 : 503, json -> json.writeBooleanProperty("live", isLive)));
   }
 
   private CompletableFuture<InferenceHttpResponse> ofModel(
@@ -157,7 +156,7 @@ final class HttpInferenceRouter {
     boolean isCounted =
         service.source.reportOutcome(
             ModelInferenceService.checked("model", model), parameter(query, "receipt"), outcome);
-    return InferenceHttpResponse.of(200, json -> json.writeBooleanField("counted", isCounted));
+    return InferenceHttpResponse.of(200, json -> json.writeBooleanProperty("counted", isCounted));
   }
 
   private static String parameter(Map<String, List<String>> query, String name) {
@@ -172,8 +171,8 @@ final class HttpInferenceRouter {
     return InferenceHttpResponse.of(
         isReady ? 200 : 503,
         json -> {
-          json.writeStringField("name", model);
-          json.writeBooleanField("ready", isReady);
+          json.writeStringProperty("name", model);
+          json.writeBooleanProperty("ready", isReady);
         });
   }
 
@@ -231,13 +230,13 @@ final class HttpInferenceRouter {
         .thenApply(none -> InferenceHttpResponse.of(200, json -> {}));
   }
 
-  private void writeIndex(JsonGenerator json) throws IOException {
+  private void writeIndex(JsonGenerator json) {
     json.writeStartArray();
     for (ModelServer.Loaded loaded : models.loaded()) {
       json.writeStartObject();
-      json.writeStringField("name", loaded.name());
-      json.writeStringField("version", loaded.version());
-      json.writeStringField("state", "READY");
+      json.writeStringProperty("name", loaded.name());
+      json.writeStringProperty("version", loaded.version());
+      json.writeStringProperty("state", "READY");
       json.writeEndObject();
     }
     json.writeEndArray();

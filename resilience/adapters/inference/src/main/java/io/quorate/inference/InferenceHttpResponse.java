@@ -27,7 +27,7 @@ record InferenceHttpResponse(
   }
 
   static InferenceHttpResponse of(InferenceService.Failure failure) {
-    return of(failure.status(), json -> json.writeStringField("error", failure.message()));
+    return of(failure.status(), json -> json.writeStringProperty("error", failure.message()));
   }
 
   static InferenceService.Failure explain(Throwable thrown) {

@@ -1,15 +1,15 @@
 package io.quorate.inference;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.StreamReadConstraints;
-import com.fasterxml.jackson.core.StreamReadFeature;
-import com.fasterxml.jackson.core.StreamWriteFeature;
-import com.fasterxml.jackson.core.json.JsonReadFeature;
-import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
-import java.io.UncheckedIOException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.StreamReadFeature;
+import tools.jackson.core.StreamWriteFeature;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.core.json.JsonReadFeature;
+import tools.jackson.core.json.JsonWriteFeature;
+import tools.jackson.core.util.JsonRecyclerPools;
 
 /** The JSON dialect of the protocol, and its limits. */
 final class InferenceJson {
@@ -30,7 +30,8 @@ final class InferenceJson {
                   .build())
           .enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS)
           .disable(JsonWriteFeature.WRITE_NAN_AS_STRINGS)
-          .disable(JsonFactory.Feature.INTERN_FIELD_NAMES)
+          // The default pool is one queue for all threads.
+          .recyclerPool(JsonRecyclerPools.threadLocalPool())
           .enable(StreamReadFeature.USE_FAST_DOUBLE_PARSER)
           .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
           .build();
@@ -43,9 +44,13 @@ final class InferenceJson {
               FACTORY.streamReadConstraints().rebuild().maxStringLength(Integer.MAX_VALUE).build())
           .build();
 
+  /** JSON has no NaN and no Infinity, and strict parsers refuse the bare words. */
+  private static final JsonFactory RESPONSES =
+      FACTORY.rebuild().enable(JsonWriteFeature.WRITE_NAN_AS_STRINGS).build();
+
   /** Writes a JSON value. */
   interface Content {
-    void write(JsonGenerator json) throws IOException;
+    void write(JsonGenerator json);
   }
 
   private InferenceJson() {}
@@ -72,14 +77,13 @@ final class InferenceJson {
   }
 
   static InferenceHttpBody value(Content content) {
-    return value(new ByteArrayOutputStream(256), content);
+    return value(FACTORY, new ByteArrayOutputStream(256), content);
   }
 
-  private static InferenceHttpBody value(ByteArrayOutputStream out, Content content) {
-    try (JsonGenerator json = FACTORY.createGenerator(out)) {
+  private static InferenceHttpBody value(
+      JsonFactory dialect, ByteArrayOutputStream out, Content content) {
+    try (JsonGenerator json = dialect.createGenerator(ObjectWriteContext.empty(), out)) {
       content.write(json);
-    } catch (IOException e) {
-      throw new UncheckedIOException("writing to memory failed", e);
     }
     return new InferenceHttpBody(out.toByteArray(), out.size(), -1);
   }
@@ -90,7 +94,7 @@ final class InferenceJson {
 
   /** As {@link #object}, but refuses the request if the text exceeds {@code maxBytes}. */
   static InferenceHttpBody response(long maxBytes, Content fields) {
-    return value(new ResponseBuffer(maxBytes), inBraces(fields));
+    return value(RESPONSES, new ResponseBuffer(maxBytes), inBraces(fields));
   }
 
   private static Content inBraces(Content fields) {

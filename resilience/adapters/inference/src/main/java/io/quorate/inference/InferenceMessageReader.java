@@ -1,12 +1,7 @@
 package io.quorate.inference;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -14,6 +9,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.LongConsumer;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Parses one request or response. Every defect ends in a {@link StatusException}, and every size is
@@ -97,15 +97,17 @@ final class InferenceMessageReader {
         throw StatusException.invalid("the body must begin with JSON in UTF-8");
       }
     }
-    try (JsonParser json = InferenceJson.FACTORY.createParser(body.bytes(), 0, jsonLength)) {
+    try (JsonParser json =
+        InferenceJson.FACTORY.createParser(
+            ObjectReadContext.empty(), body.bytes(), 0, jsonLength)) {
       json.nextToken();
       readMessage(json);
       if (json.nextToken() != null) {
         throw StatusException.invalid(
             "data follows the JSON object; binary tensors need " + InferenceHttpBody.JSON_LENGTH);
       }
-    } catch (IOException e) {
-      throw notJson(e);
+    } catch (JacksonException e) {
+      throw StatusException.invalid("invalid JSON: " + e.getOriginalMessage());
     }
     if (tensors.isEmpty() && kind.equals("input")) {
       throw StatusException.invalid("inputs must have at least one tensor");
@@ -117,13 +119,7 @@ final class InferenceMessageReader {
     return new InferenceMessage(id, new Tensors(tensors), timeoutMicros, isBinary, outputs);
   }
 
-  private static StatusException notJson(IOException e) {
-    String reason =
-        e instanceof JsonProcessingException json ? json.getOriginalMessage() : e.getMessage();
-    return StatusException.invalid("invalid JSON: " + reason);
-  }
-
-  private void readMessage(JsonParser json) throws IOException {
+  private void readMessage(JsonParser json) {
     expect(json, JsonToken.START_OBJECT, "the body", "an object");
     boolean hasTensors = false;
     for (String field = nextField(json); field != null; field = nextField(json)) {
@@ -152,15 +148,15 @@ final class InferenceMessageReader {
   }
 
   /** Moves to the value of the next field that is not null; returns null at the object's end. */
-  private static String nextField(JsonParser json) throws IOException {
-    String field = json.nextFieldName();
+  private static String nextField(JsonParser json) {
+    String field = json.nextName();
     while (field != null && json.nextToken() == JsonToken.VALUE_NULL) {
-      field = json.nextFieldName();
+      field = json.nextName();
     }
     return field;
   }
 
-  private void readParameters(JsonParser json) throws IOException {
+  private void readParameters(JsonParser json) {
     expect(json, JsonToken.START_OBJECT, "parameters", "an object");
     for (String field = nextField(json); field != null; field = nextField(json)) {
       switch (field) {
@@ -171,7 +167,7 @@ final class InferenceMessageReader {
     }
   }
 
-  private void readWantedOutput(JsonParser json) throws IOException {
+  private void readWantedOutput(JsonParser json) {
     expect(json, JsonToken.START_OBJECT, "each output", "an object");
     String name = null;
     Optional<Boolean> binary = Optional.empty();
@@ -201,7 +197,7 @@ final class InferenceMessageReader {
   /**
    * Ignoring these extensions of Triton would give the client a different answer than it expects.
    */
-  private static void skipParameter(JsonParser json, String key) throws IOException {
+  private static void skipParameter(JsonParser json, String key) {
     if (key.equals("shared_memory_region")
         || (key.equals("classification") && size(json, key) > 0)) {
       throw StatusException.invalid("the parameter " + key + " is not supported");
@@ -209,7 +205,7 @@ final class InferenceMessageReader {
     json.skipChildren();
   }
 
-  private void readTensor(JsonParser json) throws IOException {
+  private void readTensor(JsonParser json) {
     expect(json, JsonToken.START_OBJECT, "each " + kind, "an object");
     int start = (int) json.currentTokenLocation().getByteOffset();
     Fields fields = new Fields();
@@ -233,11 +229,11 @@ final class InferenceMessageReader {
   }
 
   /** Finds the name of a tensor whose defect comes before its name. */
-  private String nameAt(int start) throws IOException {
+  private String nameAt(int start) {
     try (JsonParser json = parserAt(InferenceJson.FACTORY, start)) {
       for (String field = nextField(json); field != null; field = nextField(json)) {
         if (field.equals("name") && json.currentToken() == JsonToken.VALUE_STRING) {
-          return json.getText();
+          return json.getString();
         }
         json.skipChildren();
       }
@@ -245,13 +241,14 @@ final class InferenceMessageReader {
     }
   }
 
-  private JsonParser parserAt(JsonFactory dialect, int offset) throws IOException {
-    JsonParser json = dialect.createParser(body.bytes(), offset, jsonLength - offset);
+  private JsonParser parserAt(JsonFactory dialect, int offset) {
+    JsonParser json =
+        dialect.createParser(ObjectReadContext.empty(), body.bytes(), offset, jsonLength - offset);
     json.nextToken();
     return json;
   }
 
-  private void readField(JsonParser json, String field, Fields fields) throws IOException {
+  private void readField(JsonParser json, String field, Fields fields) {
     switch (field) {
       case "name" -> fields.name = text(json, field);
       case "datatype" -> {
@@ -292,7 +289,7 @@ final class InferenceMessageReader {
     }
   }
 
-  private Object values(Fields fields) throws IOException {
+  private Object values(Fields fields) {
     if ((fields.values != null || fields.dataAt >= 0) == (fields.binarySize >= 0)) {
       throw StatusException.invalid("either data or binary_data_size is required, not both");
     }
@@ -326,7 +323,7 @@ final class InferenceMessageReader {
         fields.type, reserved(fields, size), ByteBuffer.wrap(body.bytes(), binaryAt - size, size));
   }
 
-  private Object readData(JsonParser json, Fields fields) throws IOException {
+  private Object readData(JsonParser json, Fields fields) {
     return JsonTensorCodec.read(json, fields.type, fields.shape, reserved(fields, jsonLength));
   }
 
@@ -363,7 +360,7 @@ final class InferenceMessageReader {
     return (int) count;
   }
 
-  private static long[] shape(JsonParser json) throws IOException {
+  private static long[] shape(JsonParser json) {
     expect(json, JsonToken.START_ARRAY, "shape", "an array");
     long[] shape = new long[MAX_RANK];
     int rank = 0;
@@ -392,14 +389,14 @@ final class InferenceMessageReader {
     }
   }
 
-  private static String text(JsonParser json, String field) throws IOException {
-    if (json.currentToken() != JsonToken.VALUE_STRING || json.getTextLength() > MAX_NAME) {
+  private static String text(JsonParser json, String field) {
+    if (json.currentToken() != JsonToken.VALUE_STRING || json.getStringLength() > MAX_NAME) {
       throw wrong(json, field, "a text of at most " + MAX_NAME + " characters");
     }
-    return json.getText();
+    return json.getString();
   }
 
-  private static long size(JsonParser json, String field) throws IOException {
+  private static long size(JsonParser json, String field) {
     if (json.currentToken() != JsonToken.VALUE_NUMBER_INT
         || json.getNumberType() == JsonParser.NumberType.BIG_INTEGER
         || json.getLongValue() < 0) {
@@ -408,23 +405,21 @@ final class InferenceMessageReader {
     return json.getLongValue();
   }
 
-  private static boolean flag(JsonParser json, String field) throws IOException {
+  private static boolean flag(JsonParser json, String field) {
     if (!json.currentToken().isBoolean()) {
       throw wrong(json, field, "true or false");
     }
     return json.getBooleanValue();
   }
 
-  private static void expect(JsonParser json, JsonToken token, String field, String wanted)
-      throws IOException {
+  private static void expect(JsonParser json, JsonToken token, String field, String wanted) {
     if (json.currentToken() != token) {
       throw wrong(json, field, wanted);
     }
   }
 
-  private static StatusException wrong(JsonParser json, String field, String wanted)
-      throws IOException {
-    String found = json.currentToken() == null ? "empty" : StatusException.quote(json.getText());
+  private static StatusException wrong(JsonParser json, String field, String wanted) {
+    String found = json.currentToken() == null ? "empty" : StatusException.quote(json.getString());
     return StatusException.invalid(field + " must be " + wanted + ", was " + found);
   }
 }

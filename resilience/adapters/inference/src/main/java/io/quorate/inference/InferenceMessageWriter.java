@@ -1,16 +1,14 @@
 package io.quorate.inference;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import tools.jackson.core.JsonGenerator;
 
 /** Encodes one request or response. */
 final class InferenceMessageWriter {
@@ -31,18 +29,18 @@ final class InferenceMessageWriter {
     InferenceMessageWriter writer = new InferenceMessageWriter();
     return writer.withBinary(
         InferenceJson.object(json -> {
-          json.writeArrayFieldStart("inputs");
+          json.writeArrayPropertyStart("inputs");
           for (Map.Entry<String, Tensor> input : inputs.byName().entrySet()) {
             writer.write(json, input.getKey(), input.getValue(), isBinary);
           }
           json.writeEndArray();
           if (isBinary || timeoutMicros > 0) {
-            json.writeObjectFieldStart("parameters");
+            json.writeObjectPropertyStart("parameters");
             if (timeoutMicros > 0) {
-              json.writeNumberField("timeout", timeoutMicros);
+              json.writeNumberProperty("timeout", timeoutMicros);
             }
             if (isBinary) {
-              json.writeBooleanField("binary_data_output", true);
+              json.writeBooleanProperty("binary_data_output", true);
             }
             json.writeEndObject();
           }
@@ -65,19 +63,17 @@ final class InferenceMessageWriter {
         InferenceJson.response(
             MAX_JSON_BYTES,
             json -> {
-              // JSON has no NaN and no Infinity, and strict parsers refuse the bare words.
-              json.enable(JsonWriteFeature.WRITE_NAN_AS_STRINGS.mappedFeature());
-              json.writeStringField("model_name", model);
-              json.writeStringField("model_version", answer.version());
+              json.writeStringProperty("model_name", model);
+              json.writeStringProperty("model_version", answer.version());
               if (!answer.receipt().isEmpty()) {
-                json.writeObjectFieldStart("parameters");
-                json.writeStringField("receipt", answer.receipt());
+                json.writeObjectPropertyStart("parameters");
+                json.writeStringProperty("receipt", answer.receipt());
                 json.writeEndObject();
               }
               if (request.id().isPresent()) {
-                json.writeStringField("id", request.id().get());
+                json.writeStringProperty("id", request.id().get());
               }
-              json.writeArrayFieldStart("outputs");
+              json.writeArrayPropertyStart("outputs");
               for (String name : request.outputs().isEmpty() ? all : request.outputs().keySet()) {
                 if (!all.contains(name)) {
                   throw StatusException.invalid(
@@ -90,22 +86,21 @@ final class InferenceMessageWriter {
             }));
   }
 
-  private void write(JsonGenerator json, String name, Tensor tensor, boolean isBinary)
-      throws IOException {
+  private void write(JsonGenerator json, String name, Tensor tensor, boolean isBinary) {
     long[] shape = tensor.shape();
     json.writeStartObject();
-    json.writeStringField("name", name);
-    json.writeFieldName("shape");
+    json.writeStringProperty("name", name);
+    json.writeName("shape");
     json.writeArray(shape, 0, shape.length);
-    json.writeStringField("datatype", tensor.type().name());
+    json.writeStringProperty("datatype", tensor.type().name());
     if (isBinary) {
       byte[] bytes = BinaryTensorCodec.write(tensor);
       binary.add(bytes);
-      json.writeObjectFieldStart("parameters");
-      json.writeNumberField("binary_data_size", bytes.length);
+      json.writeObjectPropertyStart("parameters");
+      json.writeNumberProperty("binary_data_size", bytes.length);
       json.writeEndObject();
     } else {
-      json.writeFieldName("data");
+      json.writeName("data");
       JsonTensorCodec.write(json, name, tensor);
     }
     json.writeEndObject();

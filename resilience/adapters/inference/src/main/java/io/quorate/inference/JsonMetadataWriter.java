@@ -1,11 +1,10 @@
 package io.quorate.inference;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
-import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import tools.jackson.core.JsonGenerator;
 
 /** Writes the metadata of the server and of a model, and a model's configuration for Triton. */
 final class JsonMetadataWriter {
@@ -16,9 +15,9 @@ final class JsonMetadataWriter {
     return InferenceHttpResponse.of(
         200,
         json -> {
-          json.writeStringField("name", "quorate");
-          json.writeStringField("version", Objects.requireNonNullElse(version, "unknown"));
-          json.writeArrayFieldStart("extensions");
+          json.writeStringProperty("name", "quorate");
+          json.writeStringProperty("version", Objects.requireNonNullElse(version, "unknown"));
+          json.writeArrayPropertyStart("extensions");
           json.writeString("binary_tensor_data");
           json.writeString("model_configuration");
           if (hasRepository) {
@@ -32,13 +31,13 @@ final class JsonMetadataWriter {
     return InferenceHttpResponse.of(
         200,
         json -> {
-          json.writeStringField("name", model);
-          json.writeArrayFieldStart("versions");
+          json.writeStringProperty("name", model);
+          json.writeArrayPropertyStart("versions");
           for (String version : versions) {
             json.writeString(version);
           }
           json.writeEndArray();
-          json.writeStringField("platform", signature.platform());
+          json.writeStringProperty("platform", signature.platform());
           write(json, "inputs", signature.inputs(), false);
           write(json, "outputs", signature.outputs(), false);
         });
@@ -52,31 +51,30 @@ final class JsonMetadataWriter {
     return InferenceHttpResponse.of(
         200,
         json -> {
-          json.writeStringField("name", model);
-          json.writeStringField("platform", signature.platform());
-          json.writeNumberField("max_batch_size", 0);
+          json.writeStringProperty("name", model);
+          json.writeStringProperty("platform", signature.platform());
+          json.writeNumberProperty("max_batch_size", 0);
           write(json, "input", signature.inputs(), true);
           write(json, "output", signature.outputs(), true);
         });
   }
 
   private static void write(
-      JsonGenerator json, String field, List<Signature.Port> ports, boolean isConfig)
-      throws IOException {
-    json.writeArrayFieldStart(field);
+      JsonGenerator json, String field, List<Signature.Port> ports, boolean isConfig) {
+    json.writeArrayPropertyStart(field);
     for (Signature.Port port : ports) {
       json.writeStartObject();
-      json.writeStringField("name", port.name());
+      json.writeStringProperty("name", port.name());
       if (isConfig) {
-        json.writeStringField(
+        json.writeStringProperty(
             "data_type", port.type() == Tensor.Type.BYTES ? "TYPE_STRING" : "TYPE_" + port.type());
         if (field.equals("input")) {
-          json.writeStringField("format", "FORMAT_NONE");
+          json.writeStringProperty("format", "FORMAT_NONE");
         }
       } else {
-        json.writeStringField("datatype", port.type().name());
+        json.writeStringProperty("datatype", port.type().name());
       }
-      json.writeArrayFieldStart(isConfig ? "dims" : "shape");
+      json.writeArrayPropertyStart(isConfig ? "dims" : "shape");
       for (long dimension : port.shape()) {
         json.writeNumber(dimension);
       }

@@ -1,16 +1,15 @@
 package io.quorate.inference;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import io.quorate.resilience.serving.Tensor;
-import java.io.IOException;
 import java.lang.reflect.Array;
 import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.Set;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
 
 /** The JSON form of a tensor's elements: an array that is flat, or nested like the shape. */
 final class JsonTensorCodec {
@@ -30,8 +29,7 @@ final class JsonTensorCodec {
   }
 
   /** Reads the array that begins at the parser's token; {@code count} is the size of the shape. */
-  static Object read(JsonParser json, Tensor.Type type, long[] shape, int count)
-      throws IOException {
+  static Object read(JsonParser json, Tensor.Type type, long[] shape, int count) {
     JsonTensorCodec reader = new JsonTensorCodec(json, type, shape, count);
     if (json.nextToken() == JsonToken.START_ARRAY && shape.length > 1) {
       reader.readArray(0, shape[0]);
@@ -42,7 +40,7 @@ final class JsonTensorCodec {
   }
 
   /** Reads the rest of an array from its first token. */
-  private void readArray(int dimension, long length) throws IOException {
+  private void readArray(int dimension, long length) {
     long found = 0;
     for (JsonToken token = json.currentToken();
         token != JsonToken.END_ARRAY;
@@ -75,7 +73,7 @@ final class JsonTensorCodec {
             + found);
   }
 
-  private void readElement(JsonToken token) throws IOException {
+  private void readElement(JsonToken token) {
     switch (type) {
       case BOOL -> {
         require(token.isBoolean());
@@ -83,7 +81,7 @@ final class JsonTensorCodec {
       }
       case BYTES -> {
         require(token == JsonToken.VALUE_STRING);
-        ((String[]) values)[next] = json.getText();
+        ((String[]) values)[next] = json.getString();
       }
       case INT8 -> ((byte[]) values)[next] = (byte) integer(Byte.MIN_VALUE, Byte.MAX_VALUE);
       case UINT8 -> ((byte[]) values)[next] = (byte) integer(0, 0xFF);
@@ -117,7 +115,7 @@ final class JsonTensorCodec {
     next++;
   }
 
-  private long integer(long least, long most) throws IOException {
+  private long integer(long least, long most) {
     require(
         json.currentToken() == JsonToken.VALUE_NUMBER_INT
             && json.getNumberType() != JsonParser.NumberType.BIG_INTEGER);
@@ -126,23 +124,23 @@ final class JsonTensorCodec {
     return value;
   }
 
-  private double number() throws IOException {
+  private double number() {
     // JavaScript and pandas write NaN, which marks a missing feature, as null.
     if (json.currentToken() == JsonToken.VALUE_NULL) {
       return Double.NaN;
     }
-    if (json.currentToken() == JsonToken.VALUE_STRING && NOT_FINITE.contains(json.getText())) {
-      return Double.parseDouble(json.getText());
+    if (json.currentToken() == JsonToken.VALUE_STRING && NOT_FINITE.contains(json.getString())) {
+      return Double.parseDouble(json.getString());
     }
     require(json.currentToken().isNumeric());
     return json.getDoubleValue();
   }
 
-  private void requireNoOverflow(double value) throws IOException {
-    require(!Double.isInfinite(value) || json.getText().contains("I"));
+  private void requireNoOverflow(double value) {
+    require(!Double.isInfinite(value) || json.getString().contains("I"));
   }
 
-  private void require(boolean isValid) throws IOException {
+  private void require(boolean isValid) {
     if (!isValid) {
       throw StatusException.invalid(
           "element "
@@ -150,12 +148,12 @@ final class JsonTensorCodec {
               + " must be "
               + type
               + ", was "
-              + StatusException.quote(json.getText()));
+              + StatusException.quote(json.getString()));
     }
   }
 
   /** Writes a flat array. */
-  static void write(JsonGenerator json, String name, Tensor tensor) throws IOException {
+  static void write(JsonGenerator json, String name, Tensor tensor) {
     Object values = tensor.values();
     json.writeStartArray();
     for (int i = 0, count = Array.getLength(values); i < count; i++) {

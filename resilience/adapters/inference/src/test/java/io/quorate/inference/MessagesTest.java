@@ -232,7 +232,7 @@ class MessagesTest {
   void a_response_that_is_too_long_as_json_gets_status_400() {
     InferenceJson.Content numbers =
         json -> {
-          json.writeFieldName("data");
+          json.writeName("data");
           JsonTensorCodec.write(json, "y", Tensor.row(new float[10_000]));
         };
 
