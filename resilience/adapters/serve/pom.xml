@@ -13,7 +13,7 @@
 
   <artifactId>quorate-serve</artifactId>
   <name>Quorate model server</name>
-  <description>A program that serves ONNX models from a file, a folder or the registry of a cluster</description>
+  <description>A program that serves ONNX and PyTorch models from a file, a folder or the registry of a cluster</description>
 
   <dependencies>
     <dependency>
@@ -34,6 +34,12 @@
     <dependency>
       <groupId>io.quorate</groupId>
       <artifactId>quorate-grpc</artifactId>
+      <version>${project.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-torch</artifactId>
       <version>${project.version}</version>
       <optional>true</optional>
     </dependency>

@@ -4,9 +4,11 @@ import io.quorate.resilience.serving.BatchOptions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
@@ -35,15 +37,15 @@ final class BatchArguments {
       converter = BatchSizeConverter.class,
       description =
           "The most rows that are computed together, for all models or for one; may be repeated."
-              + " With 1, requests are neither joined nor split. Default: 64.")
+              + " With 1, requests are neither joined nor split. Default: 64, or 256 on a GPU.")
   private List<BatchSize> sizes = new ArrayList<>();
 
   @Option(
       names = "--independent-rows",
       paramLabel = "MODEL",
       description =
-          "Declares that no row of this model affects another, where its graph does not prove it."
-              + " Its requests are then joined and split. May be repeated.")
+          "Declares that no row of this ONNX model affects another, where its graph does not prove"
+              + " it. Its requests are then joined and split. May be repeated.")
   private List<String> independent = new ArrayList<>();
 
   @Option(
@@ -67,6 +69,14 @@ final class BatchArguments {
     sizes.forEach(size -> rows.put(size.model, size.rows));
     rows.remove("");
     return rows;
+  }
+
+  /** The size that was set for this model, or else for all models. */
+  OptionalInt rowsOf(String model) {
+    return Stream.of(model, "")
+        .flatMap(name -> sizes.reversed().stream().filter(size -> size.model.equals(name)))
+        .mapToInt(BatchSize::rows)
+        .findFirst();
   }
 
   /** The models whose rows are declared to be independent. */

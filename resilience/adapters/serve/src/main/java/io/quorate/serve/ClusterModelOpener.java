@@ -6,32 +6,27 @@ import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.inference.InferenceOptions;
 import io.quorate.inference.InferenceServer;
-import io.quorate.models.ModelFiles;
 import io.quorate.models.ModelRegistry;
 import io.quorate.models.RegistryOptions;
 import io.quorate.models.ReplicaOptions;
-import io.quorate.onnx.OnnxModel;
-import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ServingOptions;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
-import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
-/** Starts a member or a replica of a cluster, and opens the registry for ONNX models. */
+/** Starts a member or a replica of a cluster, and opens its registry. */
 final class ClusterModelOpener {
   private ClusterModelOpener() {}
 
   static ServedModels open(
-      NodeArguments node, InferenceOptions http, ServingOptions serving, BatchArguments batches)
+      NodeArguments node, InferenceOptions http, ServingOptions serving, ModelFormats formats)
       throws IOException {
     node.check();
     RegistryOptions all = RegistryOptions.defaults().withServing(serving);
     RegistryOptions options = node.servesNothing ? all.withServed(model -> false) : all;
-    ModelRegistry.Loader<Tensors, Tensors> loader = files -> load(files, batches, node);
+    ModelRegistry.Loader<Tensors, Tensors> loader = files -> formats.open(files, node.allowsNan);
     return node.isReplica()
         ? replica(node, http, options, loader)
         : member(node, http, options, loader);
@@ -105,31 +100,6 @@ final class ClusterModelOpener {
     return server.address().getAddress().isAnyLocalAddress()
         ? server.uri().getScheme() + "://" + new Address(host, server.address().getPort())
         : server.uri().toString();
-  }
-
-  /** Further files, such as weights, lie beside the one that the runtime opens. */
-  private static Model<Tensors, Tensors> load(
-      ModelFiles files, BatchArguments batches, NodeArguments node) {
-    List<String> all = files.names();
-    List<String> models =
-        all.stream().filter(name -> all.size() == 1 || name.endsWith(".onnx")).toList();
-    if (models.size() != 1 && !models.contains("model.onnx")) {
-      throw new IllegalArgumentException(
-          "a version must have model.onnx or a single file NAME.onnx, had " + all);
-    }
-    String file = models.size() == 1 ? models.get(0) : "model.onnx";
-    OnnxModel model = openModel(files.folder().resolve(file), node.allowsNan);
-    if (batches.independentModels().contains(files.name())) {
-      model = model.withIndependentRows();
-    }
-    Integer rows = batches.rowsByModel().get(files.name());
-    return rows == null ? model : model.withBatchSize(rows);
-  }
-
-  /** The check for NaN needs all outputs: a label looks valid even if its scores are NaN. */
-  static OnnxModel openModel(Path file, boolean allowsNan) {
-    OnnxModel model = OnnxModel.openInPlace(file).withHalfOutputs();
-    return allowsNan ? model.withRequestedOutputsOnly() : model;
   }
 
   static Predicate<Tensors> check(boolean allowsNan) {

@@ -1,7 +1,7 @@
 package io.quorate.serve;
 
 import io.quorate.inference.ModelSource;
-import io.quorate.onnx.OnnxFolder;
+import io.quorate.resilience.serving.ModelFolder;
 import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.ServingOptions;
 import io.quorate.resilience.serving.Signature;
@@ -30,25 +30,23 @@ final class FolderModelOpener {
    *
    * @throws IllegalArgumentException if there is no model that can be served
    */
-  static ServedModels open(
-      Path path, ServingOptions options, BatchArguments batches, PrintWriter out)
+  static ServedModels open(Path path, ServingOptions options, ModelFormats formats, PrintWriter out)
       throws IOException {
     if (!Files.exists(path)) {
       throw new IllegalArgumentException(path + " does not exist");
     }
-    OnnxFolder loader = Files.isDirectory(path) ? OnnxFolder.of(path) : OnnxFolder.ofFile(path);
+    ModelFolder<Tensors, Tensors> loader =
+        Files.isDirectory(path)
+            ? ModelFolder.of(path, formats.ofFolder())
+            : ModelFolder.ofFile(path, formats.ofFolder());
     List<String> names = loader.names();
     if (names.isEmpty()) {
       throw new IllegalArgumentException(
-          path + " has no model; expected NAME.onnx or NAME/VERSION/model.onnx in it");
+          path
+              + " has no model; expected NAME.onnx or NAME/VERSION/model.onnx in it, or the same"
+              + " with .pt2");
     }
-    ModelServer<Tensors, Tensors> server =
-        ModelServer.open(
-            loader
-                .withBatchSizes(batches.rowsByModel())
-                .withIndependentRows(batches.independentModels())
-                .withRequestedOutputsOnly(),
-            options);
+    ModelServer<Tensors, Tensors> server = ModelServer.open(loader, options);
     List<String> problems = new ArrayList<>();
     for (String name : names) {
       long usedBytes = server.loaded().stream().mapToLong(ModelServer.Loaded::bytes).sum();
@@ -78,6 +76,7 @@ final class FolderModelOpener {
             out.println("warning: " + flag + " names " + name + ", which is not in " + path);
           }
         };
+    BatchArguments batches = formats.batches;
     batches.rowsByModel().keySet().forEach(name -> warnIfAbsent.accept("--batch-size", name));
     batches.independentModels().forEach(name -> warnIfAbsent.accept("--independent-rows", name));
     return new ServedModels(

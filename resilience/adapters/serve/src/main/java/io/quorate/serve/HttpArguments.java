@@ -51,6 +51,15 @@ final class HttpArguments {
   private long maxRequestBytes = 16 << 20;
 
   @Option(
+      names = "--request-memory",
+      paramLabel = "SIZE",
+      converter = OptionConverters.Size.class,
+      description =
+          "The limit for all requests together; at least four times --max-request is used."
+              + " Default: a quarter of the heap.")
+  private long requestMemoryBytes = InferenceOptions.port(0).requestMemoryBytes();
+
+  @Option(
       names = "--timeout",
       paramLabel = "TIME",
       converter = OptionConverters.Time.class,
@@ -82,6 +91,7 @@ final class HttpArguments {
     return InferenceOptions.port(port)
         .withAddress(address)
         .withMaxRequestBytes((int) maxRequestBytes)
+        .withRequestMemoryBytes(requestMemoryBytes)
         .withTimeout(timeout)
         .withClientTimeout(clientTimeout);
   }

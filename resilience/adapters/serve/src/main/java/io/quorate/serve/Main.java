@@ -2,10 +2,9 @@ package io.quorate.serve;
 
 import com.sun.management.OperatingSystemMXBean;
 import io.quorate.core.MetricsRegistry;
-import io.quorate.grpc.GrpcServer;
 import io.quorate.inference.InferenceOptions;
-import io.quorate.inference.InferenceServer;
 import io.quorate.resilience.serving.ServingOptions;
+import io.quorate.torch.Torch;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
@@ -15,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -38,7 +38,9 @@ import picocli.CommandLine.Spec;
       "       quorate-serve [OPTIONS] --node NAME --founders LIST",
       "       quorate-serve [OPTIONS] --join ADDRESSES"
     },
-    description = "Serves ONNX models by the Open Inference Protocol, with metrics at /metrics.",
+    description =
+        "Serves ONNX models and PyTorch's exported packages by the Open Inference Protocol, with"
+            + " metrics at /metrics.",
     footer =
         "%nExit codes: 1 if the server cannot start or has failed, 2 for a wrong argument or file.")
 public final class Main implements Callable<Integer> {
@@ -47,8 +49,18 @@ public final class Main implements Callable<Integer> {
   @Parameters(
       arity = "0..1",
       paramLabel = "MODEL_OR_FOLDER",
-      description = "NAME.onnx, or a folder with NAME.onnx or NAME/VERSION/model.onnx.")
+      description =
+          "NAME.onnx, or a folder with NAME.onnx or NAME/VERSION/model.onnx. With --torch, the same"
+              + " with .pt2.")
   private Optional<Path> path = Optional.empty();
+
+  @Option(
+      names = "--torch",
+      paramLabel = "FOLDER",
+      description =
+          "Also open packages NAME.pt2, with the PyTorch of this Python environment. A package is"
+              + " native code: its author can run anything on this machine.")
+  private Optional<Path> torchFolder = Optional.empty();
 
   @Mixin private HttpArguments http;
 
@@ -58,7 +70,9 @@ public final class Main implements Callable<Integer> {
       names = "--memory",
       paramLabel = "SIZE",
       converter = OptionConverters.Size.class,
-      description = "The limit for all loaded models. Default: half of the machine's memory.")
+      description =
+          "The limit for all loaded models. Default: half of the machine's memory; with --torch and"
+              + " a GPU, nine tenths of the GPU's free memory.")
   private Optional<Long> memoryBytes = Optional.empty();
 
   @Option(
@@ -84,6 +98,7 @@ public final class Main implements Callable<Integer> {
     setLog("log.io.quorate.resilience.serving", "info");
     setLog("log.io.quorate.models", "info");
     setLog("log.io.quorate.onnx", "info");
+    setLog("log.io.quorate.torch", "info");
     // Operators' actions, and reloads of the rights and of certificates.
     setLog("log.io.quorate.core.admin.Admin", "info");
     setLog("log.io.quorate.core.rights", "info");
@@ -135,7 +150,7 @@ public final class Main implements Callable<Integer> {
         .execute(arguments);
   }
 
-  private static int report(Exception thrown, PrintWriter errors) {
+  static int report(Exception thrown, PrintWriter errors) {
     Throwable failure =
         thrown instanceof CompletionException || thrown instanceof UncheckedIOException
             ? thrown.getCause()
@@ -165,46 +180,24 @@ public final class Main implements Callable<Integer> {
 
   private void serve(InferenceOptions options) throws IOException {
     PrintWriter out = spec.commandLine().getOut();
+    Optional<Torch> torch = torchFolder.map(Torch::load);
+    ModelFormats formats = new ModelFormats(torch, batches);
+    OptionalLong gpuBytes = torch.map(Torch::gpuBytes).orElse(OptionalLong.empty());
     ServingOptions serving =
-        ServingOptions.memory(memoryBytes.orElseGet(Main::halfOfMemory))
+        ServingOptions.memory(memoryBytes.orElseGet(() -> defaultMemoryBytes(gpuBytes)))
             .withBatches(batches.options());
     ServedModels models =
         node == null
-            ? FolderModelOpener.open(path.orElseThrow(), serving, batches, out)
-            : ClusterModelOpener.open(node, options, serving, batches);
-    try (InferenceServer server = InferenceServer.open(models.source(), options)) {
-      Optional<GrpcServer> grpc =
-          http.grpcPort.map(port -> GrpcServer.open(server.service(), port));
-      try {
-        models.advertising().accept(server);
-        grpc.ifPresent(second -> out.println("gRPC on port " + second.address().getPort()));
-        out.println("listening on " + server.uri());
-        CompletableFuture.anyOf(stop, models.ended()).join();
-        if (!stop.isDone()) {
-          throw new IllegalStateException("the node has stopped; its log has the reason");
-        }
-        leave(models, server, grpc);
-      } finally {
-        grpc.ifPresent(GrpcServer::close);
-      }
-    } finally {
-      models.closing().run();
-    }
+            ? FolderModelOpener.open(path.orElseThrow(), serving, formats, out)
+            : ClusterModelOpener.open(node, options, serving, formats);
+    new ServerRunner(http.grpcPort, drain, out).run(models, options, stop);
   }
 
-  /** Keeps serving until probes and resolvers have noticed, and then finishes running requests. */
-  private void leave(ServedModels models, InferenceServer server, Optional<GrpcServer> grpc) {
-    server.service().beginDrain();
-    try {
-      models.leaving().run();
-    } finally {
-      CompletableFuture<Void> drained = server.drain(drain);
-      grpc.ifPresent(second -> second.drain(drain).join());
-      drained.join();
+  /** On a GPU, a tenth remains for kernels that load later, and for fragmentation. */
+  static long defaultMemoryBytes(OptionalLong gpuBytes) {
+    if (gpuBytes.isPresent()) {
+      return Math.max(1, gpuBytes.getAsLong() / 10 * 9);
     }
-  }
-
-  private static long halfOfMemory() {
     return ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getTotalMemorySize()
         / 2;
   }

@@ -26,7 +26,7 @@ class ClusterModelOpenerTest {
   private Tensors requestLabel(boolean allowsNan) throws IOException {
     Path file = Files.write(directory.resolve("m.onnx"), Base64.getDecoder().decode(CLASSIFIER));
     Tensors input = Tensors.of("x", Tensor.row(-1, -1)).withRequestedOutputs(List.of("label"));
-    try (OnnxModel model = ClusterModelOpener.openModel(file, allowsNan)) {
+    try (OnnxModel model = ModelFormats.openInPlace(file, allowsNan)) {
       model.chooseBatchRows(64);
       return model.predict(List.of(input)).get(0);
     }

@@ -13,6 +13,7 @@ import io.quorate.onnx.Layer;
 import io.quorate.onnx.OnnxExport;
 import io.quorate.onnx.OnnxModel;
 import io.quorate.resilience.serving.BatchOptions;
+import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
@@ -35,6 +36,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import javax.net.ssl.SSLContext;
@@ -161,12 +163,58 @@ class MainTest {
   }
 
   @Test
+  void without_torch_no_package_is_opened_and_onnx_files_beside_packages_serve() throws Exception {
+    model("ranker/1/model.onnx", 1);
+    Files.writeString(folder.resolve("ranker/1/model.pt2"), "never opened");
+    Files.createDirectories(folder.resolve("ranker/2"));
+    Files.writeString(folder.resolve("ranker/2/sm90.pt2"), "never opened");
+    Files.writeString(folder.resolve("encoder.pt2"), "never opened");
+    URI server = start("~");
+
+    assertThat(out.toString()).contains("ranker 1:", "not served: encoder.pt2", "--torch FOLDER");
+    assertThat(infer(server, "ranker", "ada")).contains("[1.0]");
+    assertThat(infer(server, "ranker/versions/2", "ada")).startsWith("500");
+  }
+
+  @Test
+  void the_default_limit_of_memory_is_that_of_the_gpu_if_there_is_one() {
+    assertThat(Main.defaultMemoryBytes(OptionalLong.of(1_000))).isEqualTo(900);
+    assertThat(Main.defaultMemoryBytes(OptionalLong.empty())).isGreaterThan(1 << 20);
+  }
+
+  @Test
+  void a_batch_size_that_equals_the_default_still_limits_a_model_on_a_gpu() {
+    Model<String, String> onGpu =
+        new Model<>() {
+          @Override
+          public List<String> predict(List<String> inputs) {
+            return inputs;
+          }
+
+          @Override
+          public int chooseBatchRows(int configured) {
+            return configured == 64 ? 256 : configured;
+          }
+        };
+    BatchArguments given =
+        CommandLine.populateCommand(
+            new BatchArguments(), words("--batch-size a=8 --batch-size 64"));
+
+    assertThat(new BatchArguments().rowsOf("a")).isEmpty();
+    assertThat(given.rowsOf("a")).hasValue(8);
+    assertThat(given.rowsOf("b")).hasValue(64);
+    assertThat(new LimitedBatchModel<>(onGpu, 64).chooseBatchRows(64)).isEqualTo(64);
+    assertThat(new LimitedBatchModel<>(onGpu, 512).chooseBatchRows(64)).isEqualTo(512);
+  }
+
+  @Test
   void each_wrong_argument_or_file_is_named() throws Exception {
     model("good.onnx", 1);
     model("with+sign.onnx", 1);
     model("flat/ranker/model.onnx", 1);
     Files.writeString(folder.resolve("text.onnx"), "no model");
     Files.writeString(folder.resolve("model.pt"), "no model");
+    Files.writeString(folder.resolve("native.pt2"), "never opened");
     String cases =
         """
         |give either MODEL_OR_FOLDER
@@ -175,6 +223,9 @@ class MainTest {
         ~/model.pt|must be a file NAME.onnx
         ~/with+sign.onnx|was with+sign
         ~/flat|expected NAME.onnx or NAME/VERSION/model.onnx
+        ~/native.pt2|start the server with --torch FOLDER
+        ~/good.onnx --torch ~/flat|flat
+        ~/good.onnx --request-memory much|was much
         ~/good.onnx --prot 1|--prot
         ~/good.onnx --port 70000|--port must be 0 to 65535, was 70000
         ~/good.onnx --memory much|was much

@@ -40,6 +40,16 @@ class ProcessesTest {
   }
 
   @Test
+  @Tag("slow")
+  void a_package_of_pytorch_answers_from_a_folder_and_from_the_registry() throws Exception {
+    Python.require("torch");
+    assertThat(run("packages.py"))
+        .contains(
+            "a folder of packages answers as eager PyTorch does",
+            "the registry opens packages only with --torch");
+  }
+
+  @Test
   @Tag("campaign")
   void resident_memory_does_not_grow_with_releases() throws Exception {
     assertThat(run("memory.py")).contains("memory is stable");

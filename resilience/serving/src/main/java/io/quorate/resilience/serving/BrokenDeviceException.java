@@ -8,7 +8,7 @@ import java.io.Serial;
  *
  * @since 0.5.0
  */
-public final class BrokenDeviceException extends RuntimeException {
+public final class BrokenDeviceException extends IllegalStateException {
   @Serial private static final long serialVersionUID = 1;
 
   public BrokenDeviceException(String message, Throwable cause) {
