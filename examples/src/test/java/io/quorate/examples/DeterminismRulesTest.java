@@ -173,6 +173,8 @@ class DeterminismRulesTest {
           Map.entry(
               "io.quorate.resilience.serving.SerialStepRunner",
               "notices executors that run in place"),
+          Map.entry("io.quorate.resilience.serving.ModelFolder", "reads the user's models"),
+          Map.entry("io.quorate.resilience.serving.ModelFormat", "finds the user's models"),
           Map.entry("io.quorate.resilience.SyncCall", "passes on an interrupt"));
 
   /** Classes that make collections of hash order and iterate, and why no order gets out. */
@@ -185,6 +187,7 @@ class DeterminismRulesTest {
           Map.entry(
               "io.quorate.replication.checkpoint.CheckpointFiles", "iterates sorted sets only"),
           Map.entry("io.quorate.resilience.SecondLevelWriter", "tries each of them in time"),
+          Map.entry("io.quorate.resilience.serving.ModelTable", "iterates linked maps only"),
           Map.entry("io.quorate.resilience.cache.ValueStore", "removes all of them"),
           Map.entry("io.quorate.resilience.cache.CacheLoadTable", "makes all of them void"),
           Map.entry("io.quorate.resilience.balance.HealthChecker", "iterates linked maps only"),
