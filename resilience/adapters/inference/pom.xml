@@ -15,10 +15,6 @@
   <name>Quorate for the Open Inference Protocol</name>
   <description>A server and a client of the HTTP protocol of Triton and KServe</description>
 
-  <properties>
-    <jackson.version>3.3.1</jackson.version>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>io.quorate</groupId>
@@ -38,7 +34,6 @@
     <dependency>
       <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
-      <version>${jackson.version}</version>
     </dependency>
     <dependency>
       <groupId>io.quorate</groupId>
