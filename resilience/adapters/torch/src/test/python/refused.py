@@ -49,7 +49,9 @@ def cases(folder: Path) -> dict[str, Callable[[], None]]:
         "unmasked": lambda: check(lambda _, x: x.mean(1), length=PADDED),
         "branching": lambda: check(lambda _, x: x if x.sum() > 0 else -x),
         "fixed_rows": lambda: check(lambda _, x: torch.stack(list(x))),
-        "too_long": lambda: check(lambda net, x: x + net(torch.arange(x.shape[1])).T, nn.Embedding(6, 1), length=PADDED),
+        "too_long": lambda: check(
+            lambda net, x: x + net(torch.arange(x.shape[1])).T, nn.Embedding(6, 1), length=PADDED
+        ),
         "stateful": lambda: check(None, Counting()),
         "text": lambda: check(lambda _, x: "yes"),
         "undeclared": lambda: export_serving(nn.Identity(), folder / "a.pt2", example=X),

@@ -87,7 +87,9 @@ def line(tensors: dict[str, Tensor]) -> str:
 def main(folder: Path, names: list[str]) -> None:
     for name in names:
         torch.manual_seed(1)
-        network, requests = {each.__name__: each for each in (ranker, encoder, convolutions)}[name](folder / f"{name}.pt2")
+        network, requests = {each.__name__: each for each in (ranker, encoder, convolutions)}[name](
+            folder / f"{name}.pt2"
+        )
         assert network.training, "the export must restore the mode"
         with torch.no_grad():
             answers = [network.eval()(**{k: v.to(DEVICE) for k, v in each.items()}) for each in requests]

@@ -8,8 +8,8 @@ from typing import Any
 
 import torch
 import torch._inductor.codecache
-import torch._inductor.package
 from torch import Tensor
+from torch._inductor.package.package import load_package
 
 from .batch import Batch, Size
 from .comparison import Expected
@@ -43,7 +43,7 @@ def compile_module(
         lists = [json.loads(archive.read(name)) for name in archive.namelist() if name.endswith(".wrapper.json")]
     if missing := sorted({node["node"]["target"] for each in lists for node in each["nodes"]}):
         raise ExportError(f"the network uses operators that PyTorch's C interface lacks: {', '.join(missing)}")
-    loaded = torch._inductor.package.load_package(str(path), run_single_threaded=True)
+    loaded = load_package(str(path), run_single_threaded=True)
     return lambda *tensors: loaded.loader.run(list(tensors))
 
 

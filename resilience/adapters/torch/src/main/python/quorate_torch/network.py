@@ -33,8 +33,7 @@ class Network(nn.Module):
         """Returns the names that `state_dict` has for each weight."""
         saved = self.network.state_dict(keep_vars=True)
         return {
-            name: [key for key, value in saved.items() if value is weight]
-            for name, weight in self.weights().items()
+            name: [key for key, value in saved.items() if value is weight] for name, weight in self.weights().items()
         }
 
     def device(self) -> torch.device:

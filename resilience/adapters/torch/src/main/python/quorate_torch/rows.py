@@ -74,15 +74,13 @@ class RowProbe:
 
     def guards_that_know_the_row(self) -> list[bool]:
         """Returns for each guard whether it has marked an invalid row, and never another row."""
-        marked, blamed = set(), set()
+        right: set[int] = set()
+        wrong: set[int] = set()
         for row in range(self.size.rows):
             for _, replace in _replacements():
                 for other, guard in self._mixed(replace, [row])[-1].nonzero().tolist():
-                    (marked if other == row else blamed).add((guard, row))
-        return [
-            guard.has_rows and any(g == i for g, _ in marked) and all(g != i for g, _ in blamed)
-            for i, guard in enumerate(self.program.guards)
-        ]
+                    (right if other == row else wrong).add(guard)
+        return [guard.has_rows and i in right - wrong for i, guard in enumerate(self.program.guards)]
 
     def require_harmless_padding(self, outputs: Sequence[str]) -> None:
         """Raises if zeros behind a sequence change its answer."""

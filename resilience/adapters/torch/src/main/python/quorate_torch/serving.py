@@ -109,7 +109,9 @@ class ServingExport:
             self.sizes = sorted({low, few, Size(few.rows, high.length), *traced.turning_points})
             for size in self.sizes:
                 compiler.require_valid_example(self.program, self.weights, self.batch.of(size))
-            self.output_ports = [self._output(traced, *each) for each in zip(self.outputs, traced.outputs(), strict=True)]
+            self.output_ports = [
+                self._output(traced, *each) for each in zip(self.outputs, traced.outputs(), strict=True)
+            ]
             self.knows_row = self._probe()
 
     def _call(self, network: nn.Module, *inputs: Tensor) -> Any:
@@ -121,6 +123,9 @@ class ServingExport:
         weights = dict(zip(self.names, tensors, strict=False))
         return list(_named(self.network.call(weights, tensors[len(weights) :])).values())
 
+    def _joins(self) -> bool:
+        return self.serving.independent_rows and self.batch.largest.rows > 1
+
     def _pads(self) -> bool:
         return self.serving.length is not None and self.serving.length.zero_padding
 
@@ -129,9 +134,8 @@ class ServingExport:
         found = f"the output {name} has the shape {[size or '?' for size in shape]}"
         if None in shape:
             raise ExportError(f"{found}, but each size must be constant, the rows or the length")
-        if self.serving.independent_rows and self.batch.largest.rows > 1:
-            if shape[:1] != ["rows"] or "rows" in shape[1:]:
-                raise ExportError(f"independent_rows is True, but {found}: only its first size must be the rows")
+        if self._joins() and (shape[:1] != ["rows"] or "rows" in shape[1:]):
+            raise ExportError(f"independent_rows is True, but {found}: only its first size must be the rows")
         if self._pads() and "length" in shape[2:]:
             raise ExportError(f"zero_padding is True, but {found}: only its second size may be the length")
         return package.port(name, result, [size for size in shape if size is not None])
@@ -140,7 +144,7 @@ class ServingExport:
         probe = RowProbe(self.program, self.weights, self.batch, self.typical.length)
         if self._pads():
             probe.require_harmless_padding(self.outputs)
-        if not self.serving.independent_rows or self.batch.largest.rows == 1:
+        if not self._joins():
             return [False] * len(self.program.guards)
         probe.require_independence(self.outputs)
         return probe.guards_that_know_the_row()
@@ -158,7 +162,7 @@ class ServingExport:
         ]
         entries: package.Entries = {
             "kind": "serving",
-            "independentRows": self.serving.independent_rows and batch.largest.rows > 1,
+            "independentRows": self._joins(),
             "zeroPadding": self._pads(),
             "workingBytes": working,
             **package.batch_entries(batch),

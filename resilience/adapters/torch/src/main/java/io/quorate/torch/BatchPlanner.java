@@ -47,7 +47,8 @@ record BatchPlanner(ServingSpec spec, boolean pads) {
       RowRange all = whole.range();
       for (int from = 0; from < all.rows(); ) {
         int count = Math.min(all.rows() - from, limit - rows);
-        pieces.add(new Piece(whole.request(), new RowRange(all.input(), from, count, all.length())));
+        pieces.add(
+            new Piece(whole.request(), new RowRange(all.input(), from, count, all.length())));
         from += count;
         rows += count;
         if (rows == limit) {
@@ -78,7 +79,8 @@ record BatchPlanner(ServingSpec spec, boolean pads) {
     }
     List<Run> runs = new ArrayList<>();
     for (int rows : sizes(1, inputs.maxRows(), spec.independentRows())) {
-      for (int length : sizes(paddedLength(inputs.minLength()), inputs.maxLength(), spec.zeroPadding())) {
+      for (int length :
+          sizes(paddedLength(inputs.minLength()), inputs.maxLength(), spec.zeroPadding())) {
         runs.add(new Run(List.of(), rows, length));
       }
     }

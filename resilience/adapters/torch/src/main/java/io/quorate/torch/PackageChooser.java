@@ -48,9 +48,8 @@ final class PackageChooser {
     return installation
         .gpuArchitecture()
         .filter(_ -> Installation.isForCpu(file))
-        .map(
-            gpu ->
-                "%s would leave the GPU (%s) unused: %s"
-                    .formatted(file.path(), gpu, Installation.HIDE_GPU));
+        .map(gpu ->
+            "%s would leave the GPU (%s) unused: %s"
+                .formatted(file.path(), gpu, Installation.HIDE_GPU));
   }
 }

@@ -48,7 +48,8 @@ final class ServingLane {
     this.program = lane.call(() -> new Program(device, file));
     scope.defer(program::close);
     this.uploader = lane.call(() -> new BatchUploader(device, spec.inputs(), scope));
-    this.results = Stream.concat(spec.outputs().stream(), Stream.of(spec.guards().marks())).toList();
+    this.results =
+        Stream.concat(spec.outputs().stream(), Stream.of(spec.guards().marks())).toList();
     for (TensorSpec result : results) {
       long count = result.count(spec.inputs().maxRows(), spec.inputs().maxLength());
       buffers.add(lane.call(() -> new HostBuffer(device, result.type(), count, scope)));
@@ -66,19 +67,18 @@ final class ServingLane {
    */
   List<Tensors> compute(List<RowRange> requests, List<Run> runs) {
     Tensors[] answers = new Tensors[requests.size()];
-    lane.run(
-        () -> {
-          for (Run run : runs) {
-            execute(run);
-            int row = 0;
-            for (Piece piece : run.pieces()) {
-              int i = piece.request();
-              answers[i] = answers[i] == null ? emptyAnswer(requests.get(i)) : answers[i];
-              answers[i] = collect(run, piece, row, answers[i]);
-              row += piece.range().rows();
-            }
-          }
-        });
+    lane.run(() -> {
+      for (Run run : runs) {
+        execute(run);
+        int row = 0;
+        for (Piece piece : run.pieces()) {
+          int i = piece.request();
+          answers[i] = answers[i] == null ? emptyAnswer(requests.get(i)) : answers[i];
+          answers[i] = collect(run, piece, row, answers[i]);
+          row += piece.range().rows();
+        }
+      }
+    });
     return Arrays.asList(answers);
   }
 
@@ -117,7 +117,8 @@ final class ServingLane {
   /** Copies the results of a piece, which begins at {@code row} of the run, into its answer. */
   private Tensors collect(Run run, Piece piece, int row, Tensors answer) {
     RowRange range = piece.range();
-    Optional<Violation> violation = spec.guards().find(buffers.getLast().memory(), row, range.rows());
+    Optional<Violation> violation =
+        spec.guards().find(buffers.getLast().memory(), row, range.rows());
     if (violation.isPresent()) {
       if (violation.get().knowsRow() || run.pieces().size() == 1) {
         return TorchModel.refusal(violation.get().message());

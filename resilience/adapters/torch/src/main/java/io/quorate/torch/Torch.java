@@ -47,6 +47,9 @@ public final class Torch {
   public String toString() {
     return "PyTorch "
         + installation.version()
-        + installation.gpuArchitecture().map(gpu -> " with a GPU (" + gpu + ")").orElse(" without a GPU");
+        + installation
+            .gpuArchitecture()
+            .map(gpu -> " with a GPU (" + gpu + ")")
+            .orElse(" without a GPU");
   }
 }

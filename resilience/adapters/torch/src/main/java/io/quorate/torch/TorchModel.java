@@ -58,7 +58,8 @@ public final class TorchModel implements Model<Tensors, Tensors> {
     this.planner = new BatchPlanner(spec, asOnGpu);
     this.lanes = asOnGpu ? 2 : 1;
     this.permits = new Semaphore(lanes, true);
-    List<DeviceTensor> weights = device.attempt(() -> WeightLoader.load(device, file, 0, resources));
+    List<DeviceTensor> weights =
+        device.attempt(() -> WeightLoader.load(device, file, 0, resources));
     for (int i = 0; i < lanes; i++) {
       ServingLane lane = new ServingLane(device, file, weights, resources);
       lane.warmUp(planner.warmUps());
@@ -195,7 +196,9 @@ public final class TorchModel implements Model<Tensors, Tensors> {
     return spec.independentRows() ? Integer.MAX_VALUE : spec.inputs().maxRows();
   }
 
-  /** The export's {@code max_rows} on a GPU, unless the server has another than its default size. */
+  /**
+   * The export's {@code max_rows} on a GPU, unless the server has another than its default size.
+   */
   @Override
   public int chooseBatchRows(int configured) {
     if (!spec.independentRows()) {

@@ -38,7 +38,8 @@ final class Exports {
       Python.require("torch", "transformers");
       Path target = Path.of(System.getProperty("torch.exports", "target/exports"));
       if (System.getProperty("torch.exports") == null) {
-        Python.run("served.py", Files.createDirectories(target), "ranker", "encoder", "convolutions");
+        Python.run(
+            "served.py", Files.createDirectories(target), "ranker", "encoder", "convolutions");
       }
       folder = target;
     }
@@ -49,9 +50,8 @@ final class Exports {
     Signature signature = TorchModel.signatureOf(file(name));
     return lines(name).stream()
         .map(line -> line.split("\\|"))
-        .map(
-            parts ->
-                new Sample(parse(parts[0], signature.inputs()), parse(parts[1], signature.outputs())))
+        .map(parts ->
+            new Sample(parse(parts[0], signature.inputs()), parse(parts[1], signature.outputs())))
         .toList();
   }
 
@@ -64,7 +64,8 @@ final class Exports {
     for (String each : text.split(";")) {
       String[] fields = each.split(",");
       Tensor.Type type = ports.get(tensors.size()).type();
-      double[] numbers = Arrays.stream(fields[2].split(" ")).mapToDouble(Double::parseDouble).toArray();
+      double[] numbers =
+          Arrays.stream(fields[2].split(" ")).mapToDouble(Double::parseDouble).toArray();
       Object values = ElementType.valueOf(type.name()).newArray(numbers.length);
       for (int i = 0; i < numbers.length; i++) {
         switch (values) {
@@ -88,7 +89,8 @@ final class Exports {
       Tensor ours = actual.get(name);
       Tensor theirs = expected.get(name);
       if (!Arrays.equals(ours.shape(), theirs.shape())
-          || ours.values() instanceof boolean[] flags && !Arrays.equals(flags, (boolean[]) theirs.values())) {
+          || ours.values() instanceof boolean[] flags
+              && !Arrays.equals(flags, (boolean[]) theirs.values())) {
         return Double.POSITIVE_INFINITY;
       }
       if (ours.values() instanceof float[] floats) {

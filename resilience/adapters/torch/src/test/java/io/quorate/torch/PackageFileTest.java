@@ -123,7 +123,8 @@ class PackageFileTest {
   @Test
   void other_files_are_refused_with_the_cause() throws Exception {
     assertRefused("is no complete .pt2 package", Files.writeString(folder.resolve("a.pt2"), "x"));
-    assertRefused("written by a newer release", withManifest(GOLDEN.replace("format=1", "format=2")));
+    assertRefused(
+        "written by a newer release", withManifest(GOLDEN.replace("format=1", "format=2")));
     assertRefused("was a gradient program", withManifest(GOLDEN.replace("serving", "gradient")));
     Path plain = folder.resolve("plain.pt2");
     try (ZipOutputStream out = new ZipOutputStream(Files.newOutputStream(plain))) {
@@ -153,8 +154,10 @@ class PackageFileTest {
   void the_package_that_fits_is_chosen_among_those_of_one_signature() throws Exception {
     Path other = ranker("old.pt2", text -> text.replaceAll("device=.*", "device=sm10"));
     Exports.Sample sample = Exports.samples("ranker").getFirst();
-    try (TorchModel model = TorchModel.open(Exports.torch(), List.of(other, Exports.file("ranker")))) {
-      assertThat(Exports.distance(model.answer(sample.request()), sample.answer())).isLessThan(1e-4);
+    try (TorchModel model =
+        TorchModel.open(Exports.torch(), List.of(other, Exports.file("ranker")))) {
+      assertThat(Exports.distance(model.answer(sample.request()), sample.answer()))
+          .isLessThan(1e-4);
     }
     assertRefused("must have one signature", other, Exports.file("encoder"));
   }
@@ -172,10 +175,9 @@ class PackageFileTest {
     try (Stream<Path> sources = Files.list(Path.of("src/main/python", ExportHelper.PACKAGE))) {
       assertThat(sources.filter(Files::isRegularFile))
           .isNotEmpty()
-          .allSatisfy(
-              source ->
-                  assertThat(folder.resolve(ExportHelper.PACKAGE).resolve(source.getFileName()))
-                      .hasSameBinaryContentAs(source));
+          .allSatisfy(source ->
+              assertThat(folder.resolve(ExportHelper.PACKAGE).resolve(source.getFileName()))
+                  .hasSameBinaryContentAs(source));
     }
   }
 }

@@ -89,7 +89,8 @@ class TorchModelTest {
     }
   }
 
-  private static CompletableFuture<Tensors> ask(ModelServer<Tensors, Tensors> server, Tensors input) {
+  private static CompletableFuture<Tensors> ask(
+      ModelServer<Tensors, Tensors> server, Tensors input) {
     return server.predict("model", "1", input, Deadline.after(Duration.ofMinutes(1)));
   }
 
@@ -150,7 +151,8 @@ class TorchModelTest {
           assertThat(answers.get(i).handle((_, failure) -> failure).join())
               .hasMessageContaining("the index 777 is outside embedding of table.weight");
         } else {
-          assertThat(distance(answers.get(i).join(), samples.get(i).answer())).isLessThan(tolerance);
+          assertThat(distance(answers.get(i).join(), samples.get(i).answer()))
+              .isLessThan(tolerance);
         }
       }
     } finally {

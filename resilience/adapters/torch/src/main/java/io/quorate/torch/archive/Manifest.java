@@ -27,7 +27,9 @@ public final class Manifest {
   }
 
   public String text(String key) {
-    return optional(key).orElseThrow(() -> new IllegalArgumentException(file + " is damaged: its manifest lacks " + prefix + key));
+    return optional(key)
+        .orElseThrow(() ->
+            new IllegalArgumentException(file + " is damaged: its manifest lacks " + prefix + key));
   }
 
   /** Parses an entry with a function that throws {@link IllegalArgumentException}. */

@@ -25,13 +25,12 @@ public final class TensorSpec {
     this.sizes =
         Arrays.stream(shape.split(" "))
             .filter(word -> !word.isEmpty())
-            .mapToLong(
-                word ->
-                    switch (word) {
-                      case "rows" -> ROWS;
-                      case "length" -> LENGTH;
-                      default -> Integer.toUnsignedLong(Integer.parseUnsignedInt(word));
-                    })
+            .mapToLong(word ->
+                switch (word) {
+                  case "rows" -> ROWS;
+                  case "length" -> LENGTH;
+                  default -> Integer.toUnsignedLong(Integer.parseUnsignedInt(word));
+                })
             .toArray();
   }
 

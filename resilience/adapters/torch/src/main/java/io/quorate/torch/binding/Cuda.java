@@ -27,7 +27,8 @@ final class Cuda {
     this.synchronize = driver.status("cuStreamSynchronize", ADDRESS);
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment result = arena.allocate(ADDRESS);
-      require(driver, driver.status("cuDevicePrimaryCtxRetain", ADDRESS, JAVA_INT).integer(result, 0));
+      require(
+          driver, driver.status("cuDevicePrimaryCtxRetain", ADDRESS, JAVA_INT).integer(result, 0));
       this.context = result.get(ADDRESS, 0);
     }
   }
@@ -39,15 +40,14 @@ final class Cuda {
    */
   static Optional<Cuda> open() {
     return NativeLibrary.installed("libcuda.so.1")
-        .flatMap(
-            driver -> {
-              int code = driver.status("cuInit", JAVA_INT).integer(0);
-              if (code == NO_DEVICE || code == STUB_LIBRARY) {
-                return Optional.empty();
-              }
-              require(driver, code);
-              return Optional.of(new Cuda(driver));
-            });
+        .flatMap(driver -> {
+          int code = driver.status("cuInit", JAVA_INT).integer(0);
+          if (code == NO_DEVICE || code == STUB_LIBRARY) {
+            return Optional.empty();
+          }
+          require(driver, code);
+          return Optional.of(new Cuda(driver));
+        });
   }
 
   /** The architecture, such as {@code sm90}. */
@@ -71,7 +71,8 @@ final class Cuda {
     enter();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment result = arena.allocate(ADDRESS);
-      require(driver, driver.status("cuStreamCreate", ADDRESS, JAVA_INT).integer(result, NON_BLOCKING));
+      require(
+          driver, driver.status("cuStreamCreate", ADDRESS, JAVA_INT).integer(result, NON_BLOCKING));
       return result.get(ADDRESS, 0);
     }
   }
@@ -87,7 +88,9 @@ final class Cuda {
     enter();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment values = arena.allocate(JAVA_LONG, 2);
-      require(driver, driver.status("cuMemGetInfo_v2", ADDRESS, ADDRESS).integer(values, values.asSlice(8)));
+      require(
+          driver,
+          driver.status("cuMemGetInfo_v2", ADDRESS, ADDRESS).integer(values, values.asSlice(8)));
       return values.get(JAVA_LONG, 0);
     }
   }

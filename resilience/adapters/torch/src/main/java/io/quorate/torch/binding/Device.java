@@ -31,7 +31,8 @@ public final class Device {
   private final Optional<Cuda> cuda;
   private final int hostType;
   private final int type;
-  private final ThreadLocal<MemorySegment> stream = ThreadLocal.withInitial(() -> MemorySegment.NULL);
+  private final ThreadLocal<MemorySegment> stream =
+      ThreadLocal.withInitial(() -> MemorySegment.NULL);
 
   /** PyTorch keeps memory for each stream and plans for each thread, so lanes are reused. */
   private final Deque<Lane> idleLanes = new ArrayDeque<>();
@@ -136,10 +137,9 @@ public final class Device {
   Optional<String> shortage(long bytes) {
     return cuda.map(Cuda::freeBytes)
         .filter(free -> free < bytes)
-        .map(
-            free ->
-                "the GPU is full: %d MiB are needed, and %d MiB are free"
-                    .formatted(Math.ceilDiv(bytes, 1 << 20), free >> 20));
+        .map(free ->
+            "the GPU is full: %d MiB are needed, and %d MiB are free"
+                .formatted(Math.ceilDiv(bytes, 1 << 20), free >> 20));
   }
 
   /** Allocates a tensor that Java can access. Beside a GPU, its memory is pinned. */
@@ -166,7 +166,8 @@ public final class Device {
       MemorySegment sizes = arena.allocateFrom(JAVA_LONG, shape);
       MemorySegment strides = DeviceTensor.strides(arena, shape);
       MemorySegment handle =
-          function.create((long) shape.length, sizes, strides, libtorch.code(element), place, index);
+          function.create(
+              (long) shape.length, sizes, strides, libtorch.code(element), place, index);
       return new DeviceTensor(this, element, shape, handle);
     }
   }

@@ -45,11 +45,10 @@ public final class Installation {
     try {
       Path folder =
           Libtorch.locate(environment)
-              .orElseThrow(
-                  () ->
-                      new IllegalArgumentException(
-                          "it has no libtorch.so. Name the Python environment that has PyTorch for"
-                              + " Linux, as `python -c 'import sys; print(sys.prefix)'` prints it"));
+              .orElseThrow(() ->
+                  new IllegalArgumentException(
+                      "it has no libtorch.so. Name the Python environment that has PyTorch for"
+                          + " Linux, as `python -c 'import sys; print(sys.prefix)'` prints it"));
       if (loaded == null) {
         loaded = new Installation(folder);
       } else if (!loaded.folder.equals(folder)) {
@@ -60,8 +59,7 @@ public final class Installation {
       throw new IllegalArgumentException(
           "cannot load PyTorch from " + environment + ": " + e.getMessage(), e);
     } catch (NativeFunction.FailedException e) {
-      throw new IllegalStateException(
-          "cannot use the GPU: " + e.getMessage() + "; " + HIDE_GPU, e);
+      throw new IllegalStateException("cannot use the GPU: " + e.getMessage() + "; " + HIDE_GPU, e);
     } catch (IOException e) {
       throw new UncheckedIOException("cannot load PyTorch from " + environment + ": " + e, e);
     }

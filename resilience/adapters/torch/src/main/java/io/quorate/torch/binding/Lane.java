@@ -40,11 +40,10 @@ public final class Lane implements AutoCloseable {
 
   /** As {@link #call}, without a result. */
   public void run(Runnable operations) {
-    call(
-        () -> {
-          operations.run();
-          return this;
-        });
+    call(() -> {
+      operations.run();
+      return this;
+    });
   }
 
   /** Returns the lane to its device. Call this once. */

@@ -53,10 +53,24 @@ final class Libtorch {
     fromBlob =
         library.status(
             "aoti_torch_create_tensor_from_blob",
-            ADDRESS, JAVA_LONG, ADDRESS, ADDRESS, JAVA_LONG, JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS);
+            ADDRESS,
+            JAVA_LONG,
+            ADDRESS,
+            ADDRESS,
+            JAVA_LONG,
+            JAVA_INT,
+            JAVA_INT,
+            JAVA_INT,
+            ADDRESS);
     view =
         library.status(
-            "aoti_torch__reinterpret_tensor", ADDRESS, JAVA_LONG, ADDRESS, ADDRESS, JAVA_LONG, ADDRESS);
+            "aoti_torch__reinterpret_tensor",
+            ADDRESS,
+            JAVA_LONG,
+            ADDRESS,
+            ADDRESS,
+            JAVA_LONG,
+            ADDRESS);
     newHandle = library.status("aoti_torch_new_tensor_handle", ADDRESS, ADDRESS);
     delete = library.status("aoti_torch_delete_tensor_object", ADDRESS);
     dataPointer = library.status("aoti_torch_get_data_ptr", ADDRESS, ADDRESS);

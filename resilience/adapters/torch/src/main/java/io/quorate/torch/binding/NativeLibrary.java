@@ -20,8 +20,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * A shared library, which stays loaded until the process ends. Unlike the JDK's lookup, it can
- * make its symbols global, and reports why a library does not load.
+ * A shared library, which stays loaded until the process ends. Unlike the JDK's lookup, it can make
+ * its symbols global, and reports why a library does not load.
  */
 final class NativeLibrary {
   private static final int RTLD_LAZY = 1;

@@ -44,11 +44,15 @@ public final class Program implements AutoCloseable {
     this.run =
         library.status(
             "AOTInductorModelContainerRunSingleThreaded",
-            ADDRESS, ADDRESS, JAVA_LONG, ADDRESS, JAVA_LONG, ADDRESS, ADDRESS);
+            ADDRESS,
+            ADDRESS,
+            JAVA_LONG,
+            ADDRESS,
+            JAVA_LONG,
+            ADDRESS,
+            ADDRESS);
     this.lastError =
-        library.find(
-            "AOTInductorGetLastError",
-            FunctionDescriptor.of(JAVA_INT, ADDRESS));
+        library.find("AOTInductorGetLastError", FunctionDescriptor.of(JAVA_INT, ADDRESS));
     this.idle = IDLE.computeIfAbsent(library, _ -> new ConcurrentLinkedQueue<>());
     this.container = Optional.ofNullable(idle.poll()).orElseGet(() -> newContainer(library));
   }
@@ -61,7 +65,10 @@ public final class Program implements AutoCloseable {
       throw new IllegalArgumentException(
           "cannot load %s, which PyTorch %s has exported, into PyTorch %s: %s"
               .formatted(
-                  file.path(), file.manifest().text("pytorch"), device.libtorch.version, e.getMessage()),
+                  file.path(),
+                  file.manifest().text("pytorch"),
+                  device.libtorch.version,
+                  e.getMessage()),
           e);
     }
   }
@@ -90,7 +97,12 @@ public final class Program implements AutoCloseable {
       }
       int code =
           run.integer(
-              container, in, (long) inputs.size(), out, (long) results.size(), device.stream(),
+              container,
+              in,
+              (long) inputs.size(),
+              out,
+              (long) results.size(),
+              device.stream(),
               MemorySegment.NULL);
       if (code != 0) {
         throw new NativeFunction.FailedException("the program has failed: " + reason());

@@ -24,6 +24,8 @@ public final class WeightLoader {
   /** Overwrites {@code target} with the weight of this index. */
   public static void copy(PackageFile file, int index, TensorSpec spec, DeviceTensor target) {
     file.readWeight(
-        index, spec, (chunk, offset) -> target.write(offset / spec.type().bytes(), spec.type(), chunk));
+        index,
+        spec,
+        (chunk, offset) -> target.write(offset / spec.type().bytes(), spec.type(), chunk));
   }
 }
