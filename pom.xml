@@ -534,9 +534,11 @@
         <module>replication/adapters/parquet</module>
         <module>replication/adapters/delta</module>
         <module>replication/adapters/pytorch</module>
+        <module>replication/adapters/torch-training</module>
         <module>replication/adapters/s3</module>
         <module>replication/adapters/spark</module>
         <module>examples/inference</module>
+        <module>examples/torch</module>
         <module>examples/systems</module>
       </modules>
     </profile>

@@ -12,6 +12,8 @@ module io.quorate.training {
   exports io.quorate.replication.training;
   exports io.quorate.replication.training.buffer to
       io.quorate.pytorch;
+  exports io.quorate.replication.training.optimizer to
+      io.quorate.torch.training;
 
   provides io.quorate.core.maintenance.StoreProvider with
       io.quorate.replication.parameters.maintenance.TableStoreProvider;

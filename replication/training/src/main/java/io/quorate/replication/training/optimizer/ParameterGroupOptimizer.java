@@ -16,7 +16,7 @@ import java.util.zip.CRC32C;
 /** Updates each group of parameters with its own optimizer. The groups share the state vectors. */
 public final class ParameterGroupOptimizer implements Optimizer {
   /** The tensors of a group; a frozen group has no optimizer. */
-  private record Part(
+  public record Part(
       String name, List<ParameterLayout.Entry> tensors, Optional<Optimizer> optimizer) {}
 
   private final int size;
@@ -47,6 +47,11 @@ public final class ParameterGroupOptimizer implements Optimizer {
     }
     parts.add(new Part("others", left, Optional.of(others)));
     return new ParameterGroupOptimizer(layout.size(), parts);
+  }
+
+  /** The groups, which together have each tensor once. */
+  public List<Part> parts() {
+    return List.copyOf(parts);
   }
 
   /** The kind of an optimizer, which determines the meaning of its state. */
