@@ -61,7 +61,6 @@ final class NetworkInstance implements AutoCloseable {
   private final Set<Parameter> scripted = Collections.newSetFromMap(new IdentityHashMap<>());
 
   private boolean checked;
-  private final boolean copies;
   private final int size;
   private final NetworkTensorIndex tensors;
 
@@ -69,12 +68,10 @@ final class NetworkInstance implements AutoCloseable {
    * Creates a network.
    *
    * @param source creates the network and its initial parameters with the given manager
-   * @param copies whether parameters are copied by PyTorch, as GPUs need it
    * @param ties whether a tensor that several layers of a script share counts once
    */
-  NetworkInstance(Device device, boolean copies, boolean ties, Function<NDManager, Block> source) {
-    this.copies = copies;
-    manager = TorchEngine.instance().newBaseManager(device);
+  NetworkInstance(boolean ties, Function<NDManager, Block> source) {
+    manager = TorchEngine.instance().newBaseManager(Device.cpu());
     Autograd.initialiseThread();
     try {
       owner = manager.newSubManager();
@@ -146,9 +143,6 @@ final class NetworkInstance implements AutoCloseable {
 
   private void setFirst(Weight weight, int bits) {
     weight.memory.putInt(0, bits);
-    if (copies) {
-      weight.array.set(weight.memory);
-    }
   }
 
   private void prepare(Parameter parameter) {
@@ -268,9 +262,6 @@ final class NetworkInstance implements AutoCloseable {
     }
     for (Weight weight : weights) {
       weight.memory.asFloatBuffer().put(values, weight.from, weight.length);
-      if (copies) {
-        weight.array.set(weight.memory);
-      }
     }
   }
 

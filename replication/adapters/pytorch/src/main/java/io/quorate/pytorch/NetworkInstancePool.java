@@ -1,6 +1,5 @@
 package io.quorate.pytorch;
 
-import ai.djl.Device;
 import ai.djl.ndarray.NDManager;
 import ai.djl.nn.Block;
 import io.quorate.replication.training.ParameterLayout;
@@ -17,8 +16,6 @@ import java.util.function.Function;
  */
 final class NetworkInstancePool implements AutoCloseable {
   private final NetworkSource source;
-  private final Device device;
-  private final boolean copies;
   private final boolean ties;
   private final Optional<Weights> weights;
 
@@ -27,37 +24,25 @@ final class NetworkInstancePool implements AutoCloseable {
   private final ArrayDeque<NetworkInstance> idle = new ArrayDeque<>();
   private boolean closed;
 
-  private NetworkInstancePool(
-      NetworkSource source,
-      Device device,
-      boolean copies,
-      boolean ties,
-      Optional<Weights> weights) {
+  private NetworkInstancePool(NetworkSource source, boolean ties, Optional<Weights> weights) {
     this.ties = ties;
     this.weights = weights;
     this.source = source;
-    this.device = device;
-    this.copies = copies;
   }
 
   /** Creates lanes on the CPU when they are needed. */
   NetworkInstancePool(NetworkSource source) {
-    this(source, Device.cpu(), false, false, Optional.empty());
-  }
-
-  /** Other lanes for the same network; {@code copies} is as for {@link NetworkInstance}. */
-  NetworkInstancePool on(Device device, boolean copies) {
-    return new NetworkInstancePool(source, device, copies, ties, weights);
+    this(source, false, Optional.empty());
   }
 
   /** Other lanes, which begin with these tensors. */
   NetworkInstancePool with(Weights weights) {
-    return new NetworkInstancePool(source, device, copies, ties, Optional.of(weights));
+    return new NetworkInstancePool(source, ties, Optional.of(weights));
   }
 
   /** Other lanes, in which a tensor that several layers share counts once. */
   NetworkInstancePool tied() {
-    return new NetworkInstancePool(source, device, copies, true, weights);
+    return new NetworkInstancePool(source, true, weights);
   }
 
   boolean ties() {
@@ -66,10 +51,6 @@ final class NetworkInstancePool implements AutoCloseable {
 
   NetworkSource source() {
     return source;
-  }
-
-  Device device() {
-    return device;
   }
 
   /** Creates a lane that the caller closes, with initial parameters that follow from the seed. */
@@ -107,7 +88,7 @@ final class NetworkInstancePool implements AutoCloseable {
 
   /** Creates a lane that the caller closes. */
   NetworkInstance read(Function<NDManager, Block> network) {
-    return new NetworkInstance(device, copies, ties, network);
+    return new NetworkInstance(ties, network);
   }
 
   /** An idle lane, or a new one. The caller puts it back. */

@@ -1,8 +1,6 @@
 package io.quorate.pytorch;
 
-import ai.djl.Device;
 import ai.djl.MalformedModelException;
-import ai.djl.engine.Engine;
 import ai.djl.engine.EngineException;
 import ai.djl.ndarray.NDArray;
 import ai.djl.ndarray.NDList;
@@ -110,27 +108,6 @@ public final class TorchModel<B> implements AutoCloseable {
   }
 
   /**
-   * The same model on another device, for example {@code Device.gpu(0)}. Parameters and gradients
-   * are copied to and from a GPU.
-   *
-   * @throws IllegalArgumentException if this machine does not have the device, or the native
-   *     library does not support it
-   */
-  public TorchModel<B> on(Device device) {
-    Engine engine = TorchEngine.instance();
-    int gpus = engine.getGpuCount();
-    if (device.isGpu() && device.getDeviceId() >= gpus) {
-      throw new IllegalArgumentException(
-          "device must be one of "
-              + gpus
-              + " GPUs, was "
-              + device
-              + ": GPUs need a CUDA build of the native library and a driver");
-    }
-    return new TorchModel<>(instances.on(device, device.isGpu()), input, objective);
-  }
-
-  /**
    * The same model, whose initial parameters and frozen tensors are those of {@code weights}, by
    * the names of {@link #layout}. Further tensors in {@code weights} are ignored. The result has
    * the {@linkplain #withStrictLayout strict layout}.
@@ -213,11 +190,6 @@ public final class TorchModel<B> implements AutoCloseable {
     }
   }
 
-  /** The same model, whose parameters are copied as for a GPU. */
-  TorchModel<B> copying() {
-    return new TorchModel<>(instances.on(instances.device(), true), input, objective);
-  }
-
   /** The number of trained parameters, that is, of single numbers. */
   public int size() {
     return size;
@@ -239,16 +211,9 @@ public final class TorchModel<B> implements AutoCloseable {
    * schedule.
    *
    * @param version the version of your program and data
-   * @throws IllegalStateException on a GPU, where gradients are not reproducible, or if the network
-   *     does not take a single input of the model's shape
+   * @throws IllegalStateException if the network does not take a single input of the model's shape
    */
   public String exactName(String version) {
-    if (instances.device().isGpu()) {
-      throw new IllegalStateException(
-          "an exact name needs a CPU, since results on "
-              + instances.device()
-              + " are not reproducible");
-    }
     float[] gradient = new float[size];
     Shape batch = sample(input);
     try (NetworkInstance instance = instances.create(0)) {
@@ -456,8 +421,7 @@ public final class TorchModel<B> implements AutoCloseable {
       return false;
     }
     try {
-      return !name.contains(identity)
-          || (!instances.device().isGpu() && !name.endsWith(exactName("")));
+      return !name.contains(identity) || !name.endsWith(exactName(""));
     } catch (IllegalStateException | EngineException noExactName) {
       return true;
     }
@@ -469,8 +433,7 @@ public final class TorchModel<B> implements AutoCloseable {
       try {
         Shape shape = EmbeddedScript.extract(weights, script);
         NetworkInstancePool own = new NetworkInstancePool(new ScriptSource(script));
-        return serve(
-            own.on(instances.device(), instances.device().isGpu()).tied().restore(weights), shape);
+        return serve(own.tied().restore(weights), shape);
       } finally {
         Files.delete(script);
       }
@@ -598,6 +561,6 @@ public final class TorchModel<B> implements AutoCloseable {
 
   @Override
   public String toString() {
-    return "network " + layout + " with " + size + " parameters on " + instances.device();
+    return "network " + layout + " with " + size + " parameters";
   }
 }

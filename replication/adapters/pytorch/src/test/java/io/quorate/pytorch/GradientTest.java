@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import ai.djl.Device;
 import ai.djl.ndarray.NDArray;
 import ai.djl.ndarray.NDList;
 import ai.djl.ndarray.index.NDIndex;
@@ -280,24 +279,6 @@ class GradientTest {
         .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
         .findFirst()
         .orElseThrow();
-  }
-
-  @Test
-  void copied_parameters_give_the_same_bits_as_shared_memory() throws Exception {
-    try (TorchModel<Quadrants> shared = Quadrants.convolutional();
-        TorchModel<Quadrants> copied = shared.copying()) {
-      assertThat(digests(copied, 2)).isEqualTo(digests(shared, 1));
-    }
-  }
-
-  @Test
-  void a_missing_gpu_is_refused_by_name() {
-    try (TorchModel<float[][]> model = linear()) {
-      int missing = TorchEngine.instance().getGpuCount();
-      assertThatThrownBy(() -> model.on(Device.gpu(missing)))
-          .isInstanceOf(IllegalArgumentException.class)
-          .hasMessageContaining("gpu(" + missing + ")");
-    }
   }
 
   @Test
