@@ -37,7 +37,7 @@ jobs:
           - { parts: build long, modules: "replication,replication/training" }
           - { parts: build long, modules: replication/models }
           - { parts: build long, modules: examples }
-          - parts: build adapters
+          - parts: build python adapters
           - parts: build alone benchmarks
           - parts: compatibility
     steps:
