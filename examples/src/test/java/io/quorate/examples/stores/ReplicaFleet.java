@@ -7,6 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.examples.stores.WatchedReplica.Call;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.BrokenReplicaException;
 import io.quorate.replication.training.MasterBuilder;
 import io.quorate.replication.training.Optimizer;
@@ -69,6 +70,12 @@ final class ReplicaFleet implements AutoCloseable {
   /** Tells whether a node that starts takes part in the job. */
   Predicate<String> opensJob = name -> true;
 
+  /** The optimizer of the nodes that start from now on. */
+  Optimizer optimizer = ADAM;
+
+  /** Runs with each batch that is read. */
+  Runnable onBatch = () -> {};
+
   private final Job job;
   private final List<WatchedReplica> replicas = new ArrayList<>();
 
@@ -98,11 +105,13 @@ final class ReplicaFleet implements AutoCloseable {
       CheckpointStore.open(cluster, job.options.job());
       return null;
     }
-    WatchedReplica replica = new WatchedReplica(initial(job.size), call -> before(node.self(), call));
+    WatchedReplica replica =
+        new WatchedReplica(initial(job.size), call -> before(node.self(), call));
     replicas.add(replica);
     MasterBuilder master =
-        TrainingMaster.builder(node, job.options, ADAM)
+        TrainingMaster.builder(node, job.options, optimizer)
             .run(1)
+            .acceptOtherSettings()
             .steps(job.steps)
             .lease(Duration.ofSeconds(3))
             .listener(new Events());
@@ -111,7 +120,7 @@ final class ReplicaFleet implements AutoCloseable {
             cluster,
             job.options,
             master,
-            TrainingWorker.builder(node, job.options, replica, WatchedReplica.BATCHES)),
+            TrainingWorker.builder(node, job.options, replica, new Batches())),
         replica);
   }
 
@@ -141,6 +150,12 @@ final class ReplicaFleet implements AutoCloseable {
 
   void runUntilStep(long step) {
     fleet.sim.runUntil(() -> stepsDone() >= step, Fleet.LIMIT);
+  }
+
+  void crashAndRestartAll() {
+    List<String> all = fleet.running();
+    all.forEach(name -> fleet.node(name).crash());
+    all.forEach(name -> fleet.node(name).restart());
   }
 
   /** The end of a job frees all vectors, which would hide a leak. A save takes a few steps. */
@@ -177,6 +192,19 @@ final class ReplicaFleet implements AutoCloseable {
   @Override
   public void close() {
     fleet.close();
+  }
+
+  private final class Batches implements BatchSource<Long> {
+    @Override
+    public Long batch(long epoch, long step, int shard, int shards) {
+      onBatch.run();
+      return WatchedReplica.BATCHES.batch(epoch, step, shard, shards);
+    }
+
+    @Override
+    public long stepsPerEpoch() {
+      return WatchedReplica.BATCHES.stepsPerEpoch();
+    }
   }
 
   private final class Events implements TrainingListener {

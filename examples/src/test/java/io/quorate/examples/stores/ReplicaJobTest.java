@@ -22,7 +22,9 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import io.quorate.replication.training.WorkerBuilder;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -134,13 +136,125 @@ class ReplicaJobTest {
   void after_the_loss_of_all_replicas_the_job_continues_from_its_checkpoint() {
     try (ReplicaFleet job = new ReplicaFleet(5, "a b c", JOB.withCheckpointEvery(15))) {
       job.runUntilStep(25);
-      List<String> all = job.fleet.running();
-      all.forEach(name -> job.fleet.node(name).crash());
-      all.forEach(name -> job.fleet.node(name).restart());
+      job.crashAndRestartAll();
 
       assertThat(job.finish().digest()).isEqualTo(ReplicaFleet.alone(JOB).digest());
       assertThat(job.starts).containsExactly(0L, 15L);
       assertThat(job.checkpoints).containsExactly(15L, 30L, 40L);
+    }
+  }
+
+  @Test
+  void a_job_on_arrays_ends_with_the_same_digest() {
+    Job two = Job.of(2, 10);
+    Function<Cluster, TrainingJob> open =
+        cluster ->
+            TrainingJob.open(
+                cluster,
+                two.options(),
+                TrainingMaster.builder(cluster.environment(), two.options(), ReplicaFleet.ADAM)
+                    .initial(ReplicaFleet.initial(two.size()))
+                    .run(1)
+                    .steps(two.steps()),
+                TrainingWorker.builder(
+                        cluster.environment(),
+                        two.options(),
+                        WatchedReplica.GRADIENTS,
+                        WatchedReplica.BATCHES)
+                    .parameters(two.size()));
+    try (var arrays = new Fleet<>(1, "a", open)) {
+      assertThat(arrays.await(arrays.on("a").report()).orElseThrow().digest())
+          .isEqualTo(ReplicaFleet.alone(two).digest());
+    }
+  }
+
+  @Test
+  void the_next_batch_is_read_while_the_gradient_is_computed() {
+    try (ReplicaFleet job = new ReplicaFleet(1, "a", Job.of(3, 5))) {
+      job.onBatch = () -> job.fleet.sim.takeTime(Duration.ofMillis(15));
+      job.finish();
+
+      // Three gradients take 60 ms, and their batches would add 45 ms.
+      assertThat(job.steps.getFirst().durationNanos()).isGreaterThan(100_000_000L);
+      assertThat(job.steps.getLast().durationNanos()).isLessThan(65_000_000L);
+    }
+  }
+
+  @Test
+  void a_changed_rate_outlasts_the_master_and_all_replicas() {
+    List<String> digests = new ArrayList<>();
+    for (boolean crashes : List.of(false, true)) {
+      try (ReplicaFleet job = new ReplicaFleet(1, "a b c", JOB)) {
+        job.runUntilStep(10);
+        TrainingJob leading = job.fleet.on(job.master().orElseThrow()).job();
+        job.fleet.await(leading.master().orElseThrow().scaleRate(0.5));
+        if (crashes) {
+          job.runUntilStep(20);
+          job.fleet.node(job.master().orElseThrow()).kill();
+          job.runUntilStep(30);
+          job.crashAndRestartAll();
+        }
+        digests.add(job.finish().digest());
+      }
+    }
+    assertThat(digests.getLast())
+        .isEqualTo(digests.getFirst())
+        .isNotEqualTo(ReplicaFleet.alone(JOB).digest());
+  }
+
+  @Test
+  void another_optimizer_continues_from_the_parameters_of_the_checkpoint() throws Exception {
+    try (ReplicaFleet job = new ReplicaFleet(1, "a", Job.of(1, 20).withCheckpointEvery(15))) {
+      job.runUntilStep(19);
+      job.optimizer = Optimizer.momentum(0.1, 0.9);
+      job.crashAndRestartAll();
+      float[] parameters = job.models.getFirst().parameters();
+      float[][] velocity = new float[1][parameters.length];
+      for (long step = 15; step < 20; step++) {
+        float[] sum = new float[parameters.length];
+        WatchedReplica.GRADIENTS.compute(parameters, step, sum, null);
+        job.optimizer.apply(parameters, sum, 1, velocity, step);
+      }
+
+      assertThat(job.finish().parameters()).containsExactly(parameters);
+    }
+  }
+
+  @Test
+  void a_state_that_is_not_finite_is_never_saved() {
+    try (ReplicaFleet job = new ReplicaFleet(1, "a", Job.of(1, 10))) {
+      job.runUntilStep(9);
+      job.fault =
+          (node, call) ->
+              job.fleet.on("a").replica().drift = isLastApply(job, call) ? Float.NaN : 0;
+
+      assertThatThrownBy(job::finish).hasStackTraceContaining("after step 10 has NaN or infinity");
+      assertThat(job.checkpoints).isEmpty();
+    }
+  }
+
+  private static boolean isLastApply(ReplicaFleet job, Call call) {
+    return call == Call.APPLY && job.fleet.on("a").replica().calls(Call.APPLY) == 10;
+  }
+
+  @Test
+  void a_slow_replica_on_the_masters_node_repeats_no_round() {
+    try (ReplicaFleet job = new ReplicaFleet(1, "a b c", Job.of(8, 20))) {
+      job.runUntilStep(5);
+      String master = job.master().orElseThrow();
+      job.fault =
+          (node, call) -> {
+            if (node.equals(master) && call == Call.GRADIENT && job.stepsDone() == 10) {
+              job.fleet.sim.takeTime(Duration.ofSeconds(30));
+            }
+          };
+      job.finish();
+
+      int gradients =
+          job.fleet.running().stream()
+              .mapToInt(name -> job.fleet.on(name).replica().calls(Call.GRADIENT))
+              .sum();
+      assertThat(gradients).isBetween(8 * 20 + 1, 8 * 20 + 7);
     }
   }
 
@@ -247,6 +361,10 @@ class ReplicaJobTest {
           options,
           master -> TrainingMaster.builder(open.node(), options, ReplicaFleet.ADAM),
           "job net needs a run number");
+      open.refuses(
+          options,
+          master -> TrainingMaster.builder(open.node(), options, Optimizer.nesterov(1, 0.9)).run(1),
+          "this device has no Nesterov momentum");
       assertThatThrownBy(() -> open.worker(options).master(NodeId.of("a")).open())
           .hasMessageContaining("only in a TrainingJob");
     }

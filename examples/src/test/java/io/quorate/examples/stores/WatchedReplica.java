@@ -104,6 +104,13 @@ final class WatchedReplica implements Replica<Long> {
   }
 
   @Override
+  public void check(Optimizer optimizer) {
+    if (optimizer.description().startsWith("nesterov")) {
+      throw new IllegalArgumentException("this device has no Nesterov momentum");
+    }
+  }
+
+  @Override
   public Gradient gradient(Long batch, StepContext context) throws Exception {
     enter(Call.GRADIENT);
     Gradient gradient = arrays.gradient(batch, context);

@@ -4,9 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.Environment;
 import io.quorate.replication.training.BatchSource;
+import io.quorate.replication.training.BrokenReplicaException;
 import io.quorate.replication.training.GradientFunction;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.ParameterLayout;
+import io.quorate.replication.training.Replica;
 import io.quorate.replication.training.TrainingJob;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
@@ -78,6 +81,37 @@ class JobTableTest {
       cluster.run(35);
       assertThat(cluster.quorate("status").text()).contains("n1 waits for run 8");
       assertThat(cluster.quorate("doctor").out()).contains("node n1 waits", "requests run 8");
+    }
+  }
+
+  @Test
+  void doctor_names_the_broken_replica_of_a_job_that_the_others_have_finished() {
+    try (Simulated cluster = new Simulated(1, 3)) {
+      TrainingOptions options = TrainingOptions.of("ranker", "v1", 3, 1);
+      for (int number = 1; number <= 3; number++) {
+        boolean breaks = number == 2;
+        GradientFunction<Long> gradient =
+            (model, step, sum, context) -> {
+              cluster.simulation.takeTime(Duration.ofSeconds(1));
+              if (breaks) {
+                throw new BrokenReplicaException("GPU 0 does not respond", null);
+              }
+              return new Loss(1, 1);
+            };
+        Environment node = cluster.node(number).environment();
+        Replica<Long> replica =
+            Replica.onArrays(ParameterLayout.of("w", 1), new float[1], gradient);
+        TrainingJob.open(
+            cluster.on(number).cluster(),
+            options,
+            TrainingMaster.builder(node, options, Optimizer.sgd(1)).run(1).steps(5),
+            TrainingWorker.builder(node, options, replica, STEPS));
+      }
+      cluster.run(30);
+
+      assertThat(cluster.quorate("status").text()).contains("finished");
+      assertThat(cluster.quorate("doctor").out())
+          .contains("node n2 has left training job ranker", "GPU 0 does not respond");
     }
   }
 }

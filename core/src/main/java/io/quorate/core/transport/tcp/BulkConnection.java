@@ -22,6 +22,9 @@ abstract class BulkConnection extends ChannelInboundHandlerAdapter {
   /** The size of a read that begins with the head of a frame. */
   private static final int READ_BYTES = 16 << 10;
 
+  /** The reads between two polls of the channels. */
+  private static final int READS_IN_A_TURN = 16;
+
   private final ByteBuffer head = ByteBuffer.allocate(BulkFrame.BYTES);
   private ChannelHandlerContext context;
   private Future<?> idleTimer;
@@ -76,7 +79,10 @@ abstract class BulkConnection extends ChannelInboundHandlerAdapter {
   @SuppressWarnings("deprecation") // Netty has no successor of newHandle.
   final RecvByteBufAllocator receiver() {
     RecvByteBufAllocator.ExtendedHandle heads =
-        (RecvByteBufAllocator.ExtendedHandle) new FixedRecvByteBufAllocator(READ_BYTES).newHandle();
+        (RecvByteBufAllocator.ExtendedHandle)
+            new FixedRecvByteBufAllocator(READ_BYTES)
+                .maxMessagesPerRead(READS_IN_A_TURN)
+                .newHandle();
     return () -> new Receiver(heads);
   }
 

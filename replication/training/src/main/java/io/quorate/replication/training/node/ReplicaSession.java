@@ -251,6 +251,11 @@ public final class ReplicaSession {
         .thenCompose(own -> caughtUp().thenCompose(ready -> own.exchange(roster)));
   }
 
+  /** Completes when the replica has taken the last committed step, or has failed in it. */
+  CompletableFuture<Void> settled() {
+    return applied.exceptionally(reportedAsBroken -> null);
+  }
+
   /** Keeps totals from piling up behind a slow gradient that no longer counts. */
   private CompletableFuture<Void> caughtUp() {
     if (applied.isDone()) {

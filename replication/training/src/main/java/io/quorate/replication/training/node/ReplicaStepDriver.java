@@ -185,7 +185,9 @@ final class ReplicaStepDriver {
     long number = roster.round().number();
     sender.meet(roster.members());
     prepareSettings(roster.round().step(), roster.next().tuning());
-    CompletableFuture<byte[]> own = settings.orElseThrow().bytes;
+    // Other replicas drop out if they lag, but each step needs this one.
+    CompletableFuture<?> own =
+        CompletableFuture.allOf(settings.orElseThrow().bytes, session.settled());
     for (PeerMessage.Member member : roster.members()) {
       NodeId id = member.id();
       // The round cannot be committed without the answer of this node, which awaits the settings.
