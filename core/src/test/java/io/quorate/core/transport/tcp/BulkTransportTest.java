@@ -56,13 +56,15 @@ class BulkTransportTest {
   @TempDir Path directory;
 
   private final List<Environment> started = new ArrayList<>();
-  private final MemorySegment content = Arena.ofAuto().allocate(BYTES);
+  private final Arena shared = Arena.ofShared();
+  private final MemorySegment content = shared.allocate(BYTES);
   private Environment server;
   private BulkTransport client;
 
   @AfterEach
   void stop() {
     started.forEach(Environment::close);
+    shared.close();
   }
 
   private void connect(boolean tls) throws Exception {
