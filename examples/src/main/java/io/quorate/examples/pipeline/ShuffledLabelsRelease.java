@@ -66,9 +66,10 @@ final class ShuffledLabelsRelease {
     return describe(models.release(MODEL, VERSION, PLAN, ReleaseGate.of(this::accuracy)));
   }
 
-  /** The same without a gate. Keep calling {@link #serveOneUser} meanwhile. */
+  /** The same after overriding the gate. Keep calling {@link #serveOneUser} meanwhile. */
   CompletableFuture<String> withoutGate() {
-    return describe(models.release(MODEL, VERSION, PLAN));
+    return describe(
+        models.overrideGate(MODEL, VERSION).thenCompose(_ -> models.release(MODEL, VERSION, PLAN)));
   }
 
   private double accuracy(Model<float[], Integer> model) {

@@ -11,6 +11,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayList;
@@ -27,7 +28,7 @@ import java.util.function.UnaryOperator;
  * The agreed state of all models, in one store of the cluster. The key {@code model/NAME} has a
  * {@link ModelEntry}, and {@code model-rollout/NAME} the parts of it that {@code 0f55ed9e} cannot
  * read. The key {@code version/NAME/VERSION} has the version's {@link Content}, and outlives its
- * files. Thread-safe.
+ * files. So does its {@link GateVerdict}, under {@code verdict/NAME/VERSION}. Thread-safe.
  */
 final class ModelCatalog {
   private static final String MODELS = "model/";
@@ -115,6 +116,66 @@ final class ModelCatalog {
         });
   }
 
+  /** An entry, with the verdict on one of its versions. */
+  record Standing(ModelEntry entry, Optional<GateVerdict> verdict) {
+    Standing with(ModelEntry next) {
+      return new Standing(next, verdict);
+    }
+
+    boolean is(ModelResults.Decision decision) {
+      return verdict.filter(known -> known.is(decision)).isPresent();
+    }
+  }
+
+  /** As {@link #update(String, UnaryOperator)}, in one step with the verdict on a version. */
+  CompletableFuture<Standing> update(String name, String version, UnaryOperator<Standing> change) {
+    return read(name)
+        .thenCompose(now ->
+            verdict(now.entry(), version, now.mode())
+                .thenCompose(
+                    verdict -> update(now, version, new Standing(now.entry(), verdict), change)));
+  }
+
+  private CompletableFuture<Standing> update(
+      Stored now, String version, Standing before, UnaryOperator<Standing> change) {
+    String name = now.entry().name();
+    Standing next = change.apply(before);
+    if (next.equals(before)) {
+      return CompletableFuture.completedFuture(next);
+    }
+    return replacing(now, next.entry())
+        .thenApply(all -> putting(all, name, next.verdict()).evenIfFull())
+        .thenCompose(all -> commit(all, next, () -> update(name, version, change)));
+  }
+
+  CompletableFuture<Optional<GateVerdict>> verdict(ModelEntry entry, String version, Read mode) {
+    return store
+        .get(verdictKeyOf(entry.name(), version), mode)
+        .thenApply(found ->
+            GateVerdict.of(entry, version, found.map(item -> GateVerdict.decode(item.value()))));
+  }
+
+  private static Transaction<String, byte[]> putting(
+      Transaction<String, byte[]> change, String name, Optional<GateVerdict> verdict) {
+    return verdict
+        .map(known -> change.put(verdictKeyOf(name, known.gate().version()), known.encode()))
+        .orElse(change);
+  }
+
+  /** Stores the verdicts whose refusals leave the history, since 0.4.0 recorded them only there. */
+  private CompletableFuture<Transaction<String, byte[]>> keepingVerdicts(
+      Stored now, ModelEntry next, Transaction<String, byte[]> change) {
+    return FutureCombinators.values(
+            now.entry().history().stream()
+                .filter(event -> event.isGateRefusal() && !next.history().contains(event))
+                .map(event -> verdict(now.entry(), event.version(), now.mode()))
+                .toList())
+        .thenApply(verdicts -> {
+          verdicts.forEach(verdict -> putting(change, next.name(), verdict));
+          return change;
+        });
+  }
+
   /** Adds a version, or replaces its copies, and keeps the newest {@code keep}. */
   CompletableFuture<ModelEntry> add(String name, String version, Content content, int keep) {
     return read(name).thenCompose(now -> add(now, version, content, keep));
@@ -156,10 +217,8 @@ final class ModelCatalog {
         });
   }
 
-  private static CompletableFuture<ModelEntry> commit(
-      Transaction<String, byte[]> change,
-      ModelEntry next,
-      Supplier<CompletableFuture<ModelEntry>> again) {
+  private static <T> CompletableFuture<T> commit(
+      Transaction<String, byte[]> change, T next, Supplier<CompletableFuture<T>> again) {
     return change
         .commit()
         .thenCompose(
@@ -207,7 +266,12 @@ final class ModelCatalog {
         condition
             .put(key, ModelEntryCodec.INSTANCE.encode(next))
             .put(ROLLOUTS + next.name(), RolloutCodec.write(new ByteWriter(), next).toByteArray());
-    return dropping(now.entry(), next, change, now.mode());
+    return dropping(now.entry(), next, change, now.mode())
+        .thenCompose(all -> keepingVerdicts(now, next, all));
+  }
+
+  private static String verdictKeyOf(String name, String version) {
+    return "verdict/" + name + "/" + version;
   }
 
   private static String keyOf(String name, String version) {

@@ -1,6 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.RefusedException;
@@ -14,6 +15,7 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.ClosingStage;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.models.ReleaseGateRunner.Request;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
@@ -110,12 +112,15 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   /** Present if the registry has started its own environment, and so closes it. */
   private volatile Optional<EmbeddedReplicaNode> ownNode = Optional.empty();
 
-  /** A member has a cluster, and a remote replica has options. */
-  private record Place(
-      Environment environment, Optional<Cluster> cluster, Optional<ReplicaOptions> remote) {}
+  /** A member has a cluster and may have a gate, and a remote replica has options. */
+  private record Place<I, O>(
+      Environment environment,
+      Optional<Cluster> cluster,
+      Optional<ReleaseGate<I, O>> gate,
+      Optional<ReplicaOptions> remote) {}
 
   private ModelRegistry(
-      Place place, Loader<I, O> loader, RegistryOptions options, Predicate<? super O> check) {
+      Place<I, O> place, Loader<I, O> loader, RegistryOptions options, Predicate<? super O> check) {
     Objects.requireNonNull(loader, "loader");
     Objects.requireNonNull(check, "check");
     this.options = Objects.requireNonNull(options, "options");
@@ -137,7 +142,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
                 serving.loadTimeout()),
             scope::nowNanos,
             context.timer());
-    this.gates = new ReleaseGateRunner<>(context, files, loader);
+    this.gates = new ReleaseGateRunner<>(context, files, loader, place.gate);
+    registrations.add(gates.measure(environment.metrics()));
     this.predictions = new PredictionRouter<>(server, check, context);
     this.replica =
         new RegistryReplica(
@@ -145,13 +151,10 @@ public final class ModelRegistry<I, O> implements Lifecycle {
             new RegistryReplica.Models(server, versionLoader, options.served()),
             new RegistryReplica.Supply(
                 files,
-                member.map(own -> own.files),
+                member,
                 place.remote.map(ReplicaOptions::members).orElse(List.of()),
                 place.remote.map(ReplicaOptions::peers).orElse(List.of())));
-    registrations.add(
-        context
-            .wire()
-            .receiveBy(new RegistryRequestRouter(replica, member.map(own -> own.driver))));
+    registrations.add(context.wire().receiveBy(new RegistryRequestRouter(replica, member)));
     registrations.add(environment.metrics().include(server.measuredAs(KIND)::samples));
     scope.execute(replica::begin);
     registrations.add(
@@ -181,10 +184,35 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    */
   public static <I, O> ModelRegistry<I, O> open(
       Cluster cluster, Loader<I, O> loader, RegistryOptions options, Predicate<? super O> check) {
+    return open(cluster, loader, options, check, Optional.empty());
+  }
+
+  /**
+   * As {@link #open(Cluster, Loader, RegistryOptions, Predicate)}, with a gate for each release and
+   * split that is asked of this member, including those of the command line. Give all members the
+   * same gate. The gate of a single call takes its place.
+   *
+   * @since 0.5.0
+   */
+  public static <I, O> ModelRegistry<I, O> open(
+      Cluster cluster,
+      Loader<I, O> loader,
+      RegistryOptions options,
+      Predicate<? super O> check,
+      ReleaseGate<I, O> gate) {
+    return open(cluster, loader, options, check, Optional.of(Objects.requireNonNull(gate, "gate")));
+  }
+
+  private static <I, O> ModelRegistry<I, O> open(
+      Cluster cluster,
+      Loader<I, O> loader,
+      RegistryOptions options,
+      Predicate<? super O> check,
+      Optional<ReleaseGate<I, O>> gate) {
     Objects.requireNonNull(cluster, "cluster");
     ModelRegistry<I, O> registry =
         new ModelRegistry<>(
-            new Place(cluster.environment(), Optional.of(cluster), Optional.empty()),
+            new Place<>(cluster.environment(), Optional.of(cluster), gate, Optional.empty()),
             loader,
             options,
             check);
@@ -247,9 +275,10 @@ public final class ModelRegistry<I, O> implements Lifecycle {
       Loader<I, O> loader,
       RegistryOptions options,
       Predicate<? super O> check) {
-    Place place =
-        new Place(
+    Place<I, O> place =
+        new Place<>(
             Objects.requireNonNull(environment, "environment"),
+            Optional.empty(),
             Optional.empty(),
             Optional.of(Objects.requireNonNull(replica, "replica")));
     ModelRegistry<I, O> registry = new ModelRegistry<>(place, loader, options, check);
@@ -341,8 +370,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * Tries a version on one replica and then on waves of others, gives it to a growing share of the
    * users, and then to all. The first version of a model gets all users once it is loaded. The
    * release continues if this node dies; the same call on another node waits for it. Is refused
-   * while another version is on trial. For the main version, a plan without a probation ends the
-   * running one.
+   * while another version is on trial, and for a version that a gate has refused. For the main
+   * version, a plan without a probation ends the running one.
    *
    * <p>The waves reach 1, 10, 25, 50, 75 and 100 % of the replicas. A model without calls spends
    * one step time in each step. Other replicas may learn of the result a moment after the future
@@ -354,8 +383,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    *     signature differs, or if it fails more often or is slower than the main version
    */
   public CompletableFuture<Void> release(String name, String version, ReleaseOptions plan) {
-    Objects.requireNonNull(plan, "plan");
-    return reach(name, version, entry -> entry.releasing(version, plan, false), false);
+    return reach(new Request(name, version, plan, false, false), Optional.empty());
   }
 
   /**
@@ -368,7 +396,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    */
   public CompletableFuture<Void> release(
       String name, String version, ReleaseOptions plan, ReleaseGate<I, O> gate) {
-    return releaseGated(name, version, plan, gate, false);
+    Objects.requireNonNull(gate, "gate");
+    return reach(new Request(name, version, plan, false, false), Optional.of(gate));
   }
 
   /**
@@ -379,30 +408,23 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    */
   public CompletableFuture<Void> releaseOnce(
       String name, String version, ReleaseOptions plan, ReleaseGate<I, O> gate) {
-    return releaseGated(name, version, plan, gate, true);
+    Objects.requireNonNull(gate, "gate");
+    return reach(new Request(name, version, plan, false, true), Optional.of(gate));
   }
 
-  private CompletableFuture<Void> releaseGated(
-      String name, String version, ReleaseOptions plan, ReleaseGate<I, O> gate, boolean isOnce) {
+  /**
+   * Lets a version get users although a gate has refused it, and without the registry's own gate.
+   * Release or split it afterwards. A gate that is passed to one of those calls still applies.
+   *
+   * @since 0.5.0
+   */
+  public CompletableFuture<Void> overrideGate(String name, String version) {
     ModelNameValidator.check(name, version);
-    Objects.requireNonNull(plan, "plan");
-    Objects.requireNonNull(gate, "gate");
-    Function<ModelEntry, CompletableFuture<ModelEntry>> begin =
-        entry -> {
-          if (isOnce && entry.hasOutcome(version)) {
-            return CompletableFuture.completedFuture(entry);
-          } else if (entry.isMain(version)) {
-            return member()
-                .update(
-                    name, now -> now.isMain(version) ? now.releasing(version, plan, false) : now);
-          }
-          return gates.new Attempt(member(), version, plan, gate, isOnce).begin(entry);
-        };
-    return reply(() ->
-        member()
-            .update(name, UnaryOperator.identity())
-            .thenComposeAsync(begin, scope)
-            .thenComposeAsync(begun -> whenReached(begun, version, false), scope));
+    return reply(() -> override(name, version, "on " + environment.self()).thenRun(() -> {}));
+  }
+
+  CompletableFuture<?> override(String name, String version, String origin) {
+    return gates.override(member(), name, version, origin);
   }
 
   /**
@@ -414,12 +436,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * @since 0.2.0
    */
   public CompletableFuture<Void> releaseOnce(String name, String version, ReleaseOptions plan) {
-    Objects.requireNonNull(plan, "plan");
-    return reach(
-        name,
-        version,
-        entry -> entry.hasOutcome(version) ? entry : entry.releasing(version, plan, false),
-        false);
+    return reach(new Request(name, version, plan, false, true), Optional.empty());
   }
 
   /**
@@ -444,16 +461,15 @@ public final class ModelRegistry<I, O> implements Lifecycle {
       throw new IllegalArgumentException("percent must be 0.01 to 100, was " + percent);
     }
     ReleaseOptions plan = ReleaseOptions.defaults().withSteps(percent);
-    return reach(name, version, entry -> entry.releasing(version, plan, true), true);
+    return reach(new Request(name, version, plan, true, false), Optional.empty());
   }
 
-  private CompletableFuture<Void> reach(
-      String name, String version, UnaryOperator<ModelEntry> begin, boolean stays) {
-    ModelNameValidator.check(name, version);
+  private CompletableFuture<Void> reach(Request request, Optional<ReleaseGate<I, O>> gate) {
     return reply(() ->
-        member()
-            .update(name, begin)
-            .thenComposeAsync(begun -> whenReached(begun, version, stays), scope));
+        gates
+            .begin(member(), request, gate)
+            .thenComposeAsync(
+                begun -> whenReached(begun, request.version(), request.stays()), scope));
   }
 
   private CompletableFuture<Void> whenReached(ModelEntry begun, String version, boolean stays) {
@@ -463,10 +479,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
             && replica.hasTriedMain(name));
   }
 
-  CompletableFuture<ModelEntry> begin(
-      String name, String version, ReleaseOptions plan, boolean stays) {
-    ModelNameValidator.check(name, version);
-    return member().update(name, entry -> entry.releasing(version, plan, stays));
+  CompletableFuture<ModelEntry> begin(Request request) {
+    return gates.begin(member(), request, Optional.empty());
   }
 
   /**
@@ -496,7 +510,10 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    */
   public CompletableFuture<Void> delete(String name) {
     ModelNameValidator.require("name", name);
-    return reply(() -> member().update(name, ModelEntry::deleted).thenRun(() -> {}));
+    return reply(() ->
+        member()
+            .update(name, ModelEntry::deleted)
+            .thenCompose(_ -> member().outcomes.keepNewest(name, 0)));
   }
 
   /**
@@ -510,7 +527,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     return reply(() -> member().update(name, entry -> entry.without(version)).thenRun(() -> {}));
   }
 
-  private CompletableFuture<Void> reply(Supplier<CompletableFuture<Void>> work) {
+  private <T> CompletableFuture<T> reply(Supplier<CompletableFuture<T>> work) {
     return ReplyFuture.of(environment, scope.call(work));
   }
 
@@ -573,13 +590,17 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * must lose over half of the stable version's past mean. If groups of users show means of both
    * signs, they must also lose half a standard deviation.
    *
-   * <p>The sums take a fixed amount of memory. If another member takes over the release, it
-   * collects them again from the running replicas, and lacks those of replicas that have stopped.
+   * <p>An answer is judged once it is older than the delay of 99 % of both versions' outcomes, by
+   * count and by value. If one version has a smaller share of answers with outcomes, the missing
+   * outcomes count in favour of the version on trial, for an hour or twenty such delays.
+   *
+   * <p>A replica stores its sums in the cluster every five seconds, and when it closes. It keeps
+   * them in memory while the members have no majority, and waits 8 s for one when it closes.
    *
    * @param receipt the {@link Answer#receipt} of the answer
    * @param outcome -1e15 to 1e15
    * @return false if the outcome was not counted: the receipt is empty, its trial has ended, or
-   *     this replica does not take part in the trial
+   *     this replica does not take part in the trial or is closing
    * @since 0.4.0
    */
   public boolean reportOutcome(String name, String receipt, double outcome) {
@@ -596,6 +617,20 @@ public final class ModelRegistry<I, O> implements Lifecycle {
       }
     }
     return isCounted;
+  }
+
+  /**
+   * Reads the outcomes of a model's latest trials, and the scores of its gates. Is refused on a
+   * remote replica.
+   *
+   * @since 0.5.0
+   */
+  public CompletableFuture<ModelResults> results(String name) {
+    ModelNameValidator.require("name", name);
+    return reply(() ->
+        member()
+            .update(name, UnaryOperator.identity())
+            .thenCompose(entry -> member().results(entry, Read.LINEARIZABLE)));
   }
 
   private Optional<ModelRoute> route(String name) {
@@ -698,7 +733,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   }
 
   /**
-   * Stops serving, and closes each model after its last batch. Releases continue on other nodes.
+   * Stores the last outcomes, stops serving, and closes each model after its last batch. Releases
+   * continue on other nodes.
    */
   @Override
   public void close() {
@@ -708,14 +744,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   /** Completes before an own environment closes, which may be waiting for it. */
   private CompletableFuture<Void> stop() {
     if (closed.compareAndSet(false, true)) {
-      registrations.forEach(Registration::close);
-      scope.close();
-      FutureCombinators.pipe(
-          CompletableFuture.allOf(
-              replica.close(),
-              server.shutdown(),
-              member.map(RegistryMember::close).orElse(CompletableFuture.allOf())),
-          stopped);
+      FutureCombinators.pipe(replica.outcomes.close().thenCompose(_ -> closeParts()), stopped);
       FutureCombinators.pipe(
           ownNode
               .map(node -> stopped.whenCompleteAsync((done, failure) -> node.close()))
@@ -723,6 +752,15 @@ public final class ModelRegistry<I, O> implements Lifecycle {
           ended);
     }
     return stopped;
+  }
+
+  private CompletableFuture<Void> closeParts() {
+    registrations.forEach(Registration::close);
+    scope.close();
+    return CompletableFuture.allOf(
+        replica.close(),
+        server.shutdown(),
+        member.map(RegistryMember::close).orElse(CompletableFuture.allOf()));
   }
 
   /** The registry as a part of its node. Its store and checkpoints follow the list themselves. */

@@ -1,6 +1,9 @@
 package io.quorate.models;
 
+import io.quorate.models.core.OutcomeSpread;
 import io.quorate.models.core.OutcomeTally;
+import io.quorate.models.core.OutcomeTally.Cell;
+import io.quorate.models.core.OutcomeTally.Sum;
 import io.quorate.models.core.TrialId;
 import java.util.List;
 import java.util.Optional;
@@ -8,17 +11,29 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Issues the receipts of one trial on one replica, and sums the reported outcomes. Thread-safe. */
+/**
+ * Issues the receipts of one trial on one replica, and sums its answers and outcomes until they are
+ * uploaded. Thread-safe.
+ */
 final class OutcomeRecorder {
-  private final TrialId id;
+  /** Merging the periods leaves fewer than half as many cells. */
+  private static final int MAX_CELLS = 10_000;
+
+  final String name;
+  final TrialId id;
   private final long digest;
   private final List<Double> steps;
   private final AtomicInteger anonymous = new AtomicInteger();
 
   // Guarded by this.
-  private final SortedMap<Integer, OutcomeTally.Sum> cells = new TreeMap<>();
+  private SortedMap<Cell, Sum> cells = new TreeMap<>();
+  private OutcomeSpread stable = OutcomeSpread.NONE;
+  private OutcomeSpread onTrial = OutcomeSpread.NONE;
+  private boolean hasOutcomes;
+  private boolean isClosed;
 
   OutcomeRecorder(String name, TrialId id, ReleaseOptions options) {
+    this.name = name;
     this.id = id;
     this.digest = OutcomeReceipt.digestOf(name, id);
     List<Double> all = options.steps();
@@ -43,18 +58,59 @@ final class OutcomeRecorder {
     return Optional.of(new OutcomeReceipt(digest, cell, Math.max(0, wallMillis / 1_000)));
   }
 
-  /** Counts an outcome; returns false if the receipt belongs to another trial. */
+  /** Counts an answer that a caller has got, if the receipt belongs to this trial. */
+  synchronized void answered(OutcomeReceipt receipt) {
+    if (receipt.trial() == digest) {
+      count(receipt, new Sum(1, 0, 0), receipt.wallSeconds());
+    }
+  }
+
+  /** Counts an outcome; returns false if the receipt belongs to another trial, or after the end. */
   synchronized boolean add(OutcomeReceipt receipt, double outcome, long wallMillis) {
-    if (receipt.trial() != digest) {
+    if (receipt.trial() != digest || isClosed) {
       return false;
     }
-    long delaySeconds = Math.max(0, wallMillis / 1_000 - receipt.wallSeconds());
-    cells.merge(
-        receipt.cell(), new OutcomeTally.Sum(1, outcome, delaySeconds), OutcomeTally.Sum::plus);
+    long nowSeconds = Math.max(0, wallMillis / 1_000);
+    OutcomeSpread one = OutcomeSpread.of(outcome, Math.max(0, nowSeconds - receipt.wallSeconds()));
+    if (count(receipt, new Sum(0, 1, outcome), nowSeconds).isOnTrial()) {
+      onTrial = onTrial.plus(one);
+    } else {
+      stable = stable.plus(one);
+    }
+    hasOutcomes = true;
     return true;
   }
 
-  synchronized OutcomeTally tally() {
-    return cells.isEmpty() ? OutcomeTally.NONE : new OutcomeTally(cells);
+  private Cell count(OutcomeReceipt receipt, Sum sum, long nowSeconds) {
+    Cell cell = Cell.of(receipt.cell(), Math.min(receipt.wallSeconds(), nowSeconds), nowSeconds);
+    cells.merge(cell, sum, Sum::plus);
+    if (cells.size() > MAX_CELLS) {
+      cells = OutcomeTally.merged(cells, nowSeconds);
+    }
+    return cell;
+  }
+
+  /**
+   * Removes the sums since the last call; empty if there are none. Answers wait for the first
+   * outcome, so that an application without outcomes writes nothing.
+   */
+  synchronized Optional<OutcomeTally> take() {
+    if (!hasOutcomes || cells.isEmpty()) {
+      return Optional.empty();
+    }
+    OutcomeTally taken = new OutcomeTally(cells, stable, onTrial);
+    cells = new TreeMap<>();
+    stable = OutcomeSpread.NONE;
+    onTrial = OutcomeSpread.NONE;
+    return Optional.of(taken);
+  }
+
+  synchronized boolean hasUnsentOutcomes() {
+    return stable.count() + onTrial.count() > 0;
+  }
+
+  /** Refuses further outcomes. */
+  synchronized void close() {
+    isClosed = true;
   }
 }

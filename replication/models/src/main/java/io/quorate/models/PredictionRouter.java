@@ -38,6 +38,11 @@ final class PredictionRouter<I, O> {
             .map(trial -> call.during(trial, call.mainVersion(trial), false))
             .orElseGet(() -> call.main(false));
     answer.whenComplete((value, failure) -> {
+      if (failure == null && !value.receipt().isEmpty()) {
+        for (OutcomeReceipt receipt : OutcomeReceipt.parse(value.receipt())) {
+          route.trials().forEach(trial -> trial.outcomes.answered(receipt));
+        }
+      }
       Verdict verdict = Verdict.of(answer);
       if (verdict.isAgainstTarget()) {
         route.traffic().failed(failure);

@@ -2,7 +2,9 @@ package io.quorate.models;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import io.quorate.models.core.OutcomeTally;
 import io.quorate.models.core.RegistryReplicaState;
+import io.quorate.models.core.TrialId;
 import java.util.List;
 import java.util.Optional;
 
@@ -42,6 +44,21 @@ sealed interface RegistryMessage {
 
   /** Announces an orderly stop, which is no crash. */
   record Leave(long process) implements RegistryMessage {}
+
+  /**
+   * The sums of one trial on one replica since its previous upload. Any member answers with {@link
+   * Stored} once the cluster has them. Needs level 5.
+   *
+   * @param sender identifies the replica's sums of this trial
+   * @param sequence counts the sender's uploads from 1
+   * @param wallSeconds the time of the first attempt to send this upload
+   */
+  record Outcomes(
+      String name, TrialId trial, long sender, long sequence, long wallSeconds, OutcomeTally tally)
+      implements RegistryMessage {}
+
+  /** The answer to {@link Outcomes}. */
+  record Stored() implements RegistryMessage {}
 
   /** The answer of a member that is not the driver. */
   record Redirect(NodeId driver, Optional<Address> address) implements RegistryMessage {}

@@ -5,12 +5,10 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.transport.Address;
-import io.quorate.models.core.OutcomeTally;
 import io.quorate.models.core.RegistryListCodec;
 import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.models.core.TrialId;
 import io.quorate.models.core.TrialTally;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -19,8 +17,8 @@ import java.util.function.Supplier;
 /**
  * Encodes a message as {@code int8 version, 1 | int8 type}, followed by the components of its
  * record in their order. Processes are {@code int64}, other numbers {@code varint}, names and
- * addresses {@code text}, and lists as in {@link RegistryListCodec}. The counts of a trial and its
- * outcomes form one list of numbers, of which 0.3.0 reads only the counts.
+ * addresses {@code text}, and lists as in {@link RegistryListCodec}. Replicas of 0.4.0 send their
+ * outcomes after the counts of a trial, where they are ignored.
  */
 enum RegistryMessageCodec implements Codec<RegistryMessage> {
   INSTANCE;
@@ -60,6 +58,12 @@ enum RegistryMessageCodec implements Codec<RegistryMessage> {
       RegistryListCodec.write(
           out, found.targets(), each -> out.text(each.target()).text(each.zone()));
       RegistryListCodec.write(out, found.members(), address -> out.text(address.toString()));
+    } else if (message instanceof RegistryMessage.Outcomes upload) {
+      upload.trial().write(out.int8(12).text(upload.name()));
+      out.int64(upload.sender()).varint(upload.sequence()).varint(upload.wallSeconds());
+      OutcomeTallyCodec.write(out, upload.tally());
+    } else if (message instanceof RegistryMessage.Stored) {
+      out.int8(13);
     } else {
       throw new AssertionError("unhandled message " + message);
     }
@@ -105,8 +109,19 @@ enum RegistryMessageCodec implements Codec<RegistryMessage> {
               in.bool(),
               RegistryListCodec.read(in, () -> new RegistryMessage.Target(in.text(), in.text())),
               RegistryListCodec.read(in, address));
+      case 12 -> readOutcomes(in);
+      case 13 -> new RegistryMessage.Stored();
       default -> throw in.malformed("unknown type " + type);
     };
+  }
+
+  private static RegistryMessage.Outcomes readOutcomes(ByteReader in) {
+    String name = in.text();
+    TrialId trial = TrialId.read(in);
+    // These names become a key.
+    ModelNameValidator.check(name, trial.version());
+    return new RegistryMessage.Outcomes(
+        name, trial, in.int64(), in.varint(), in.varint(), OutcomeTallyCodec.read(in));
   }
 
   private static void writeCursor(ByteWriter out, RegistryMessage.Cursor cursor) {
@@ -203,9 +218,7 @@ enum RegistryMessageCodec implements Codec<RegistryMessage> {
   private static void writeTrial(ByteWriter out, RegistryReplicaState.OfTrial trial) {
     trial.id().write(out);
     out.varint(trial.stage().ordinal()).text(trial.reason()).bool(trial.active());
-    List<Long> numbers = new ArrayList<>(trial.tally().toNumbers());
-    numbers.addAll(trial.outcomes().toNumbers());
-    RegistryListCodec.write(out, numbers, out::varint);
+    RegistryListCodec.write(out, trial.tally().toNumbers(), out::varint);
     RegistryListCodec.write(out, trial.crashes(), out::int64);
   }
 
@@ -216,14 +229,12 @@ enum RegistryMessageCodec implements Codec<RegistryMessage> {
     String reason = in.text();
     boolean isActive = in.bool();
     List<Long> numbers = RegistryListCodec.read(in, in::varint);
-    int counts = Math.min(numbers.size(), TrialTally.Count.values().length);
     return new RegistryReplicaState.OfTrial(
         id,
         stage,
         reason,
         isActive,
         TrialTally.ofNumbers(numbers),
-        RegistryListCodec.read(in, in::int64),
-        OutcomeTally.ofNumbers(numbers.subList(counts, numbers.size())));
+        RegistryListCodec.read(in, in::int64));
   }
 }

@@ -37,15 +37,19 @@ final class RegistryMessenger {
       new RequestKind("control", io.quorate.core.remote.Traffic.CONTROL, MIN_TIMEOUT);
   private static final RequestKind READ =
       new RequestKind("read", io.quorate.core.remote.Traffic.FOREGROUND, MIN_TIMEOUT);
+  private static final RequestKind OUTCOMES =
+      new RequestKind("outcomes", io.quorate.core.remote.Traffic.FOREGROUND, MIN_TIMEOUT)
+          .withLevel(5);
   private static final Protocol<RegistryMessage, RegistryMessage> PROTOCOL =
       new Protocol<>(
           WireFormat.of(RegistryMessageCodec.INSTANCE),
           WireFormat.of(RegistryMessageCodec.INSTANCE),
           request ->
-              request instanceof RegistryMessage.ReadCatalog
-                      || request instanceof RegistryMessage.ReadManifest
-                  ? READ
-                  : CONTROL);
+              switch (request) {
+                case RegistryMessage.ReadCatalog _, RegistryMessage.ReadManifest _ -> READ;
+                case RegistryMessage.Outcomes _ -> OUTCOMES;
+                default -> CONTROL;
+              });
 
   private final NodeId self;
   private final PeerService<RegistryMessage, RegistryMessage> replicas;

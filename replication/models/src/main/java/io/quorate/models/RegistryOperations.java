@@ -1,13 +1,18 @@
 package io.quorate.models;
 
+import io.quorate.consensus.raft.Read;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.models.ReleaseGateRunner.Request;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.models.core.VersionRollout;
 import java.io.InputStream;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -17,19 +22,31 @@ import java.util.concurrent.CompletableFuture;
  * <ul>
  *   <li>{@code release}: {@code version}, and optionally {@code steps}, {@code stays}, {@code
  *       stepMillis}, {@code minCalls}, {@code maxSlowdown}, {@code probationCalls}, {@code
- *       probationMillis} and {@code signatureChange}. Answers at once with {@code release};
+ *       probationMillis}, {@code signatureChange} and {@code overrideGate}. Answers with {@code
+ *       release}. With {@code polls}, answers with {@code scoring} while the registry's gate takes
+ *       longer, and the caller repeats the action;
  *   <li>{@code outcome}: {@code version}, {@code release} and {@code stays}. Answers with {@code
  *       reached}, or with the reason in {@code rolledBack}; and with {@code step}, the elected node
  *       in {@code releasing}, and that node's {@code progress};
  *   <li>{@code rollback}: {@code version};
  *   <li>{@code delete}: optionally {@code version};
- *   <li>{@code history}: the events, and the {@code lineage} of the versions on this node.
+ *   <li>{@code history}: the events, the {@code lineage} of the versions on this node, the {@code
+ *       gates}' decisions, and the {@code results} of trials that have ended.
  * </ul>
  *
  * A restore with {@code model} and {@code version} publishes the files of a ZIP stream. Backups
  * take the registry's store and checkpoints as they take all others.
  */
 final class RegistryOperations implements Operable {
+  /** The longest wait of a caller that polls. */
+  private static final long POLL_NANOS = 2_000_000_000L;
+
+  /** The time for which a result waits for the next poll. */
+  private static final long RESULT_NANOS = 60_000_000_000L;
+
+  /** The releases whose callers have not got their result yet. Owned by the scope. */
+  private final Map<Report, CompletableFuture<Report>> begun = new HashMap<>();
+
   private final ModelRegistry<?, ?> registry;
   private final Scope scope;
   private final RegistryReplica replica;
@@ -53,10 +70,7 @@ final class RegistryOperations implements Operable {
     String name = arguments.text("model");
     String version = arguments.text("version");
     return switch (action) {
-      case "release" ->
-          registry
-              .begin(name, version, optionsOf(arguments), arguments.flag("stays"))
-              .thenApply(entry -> Report.of("release", entry.releases()));
+      case "release" -> scope.call(() -> release(arguments));
       case "outcome" ->
           current(name)
               .thenApplyAsync(entry -> outcome(entry, arguments).with(progress(entry)), scope);
@@ -70,6 +84,45 @@ final class RegistryOperations implements Operable {
       case "history" -> current(name).thenCompose(this::historyWithLineage);
       default -> Operable.super.act(action, arguments);
     };
+  }
+
+  private CompletableFuture<Report> release(Report arguments) {
+    if (!arguments.flag("polls")) {
+      return begin(arguments);
+    }
+    CompletableFuture<Report> release = begun.computeIfAbsent(arguments, this::beginPolled);
+    CompletableFuture<Report> answer = new CompletableFuture<>();
+    scope.later(POLL_NANOS, () -> answer.complete(Report.of("scoring", true)));
+    scope.then(
+        release,
+        (report, failure) -> {
+          if (!answer.isDone()) {
+            begun.remove(arguments, release);
+            FutureCombinators.settle(answer, report, failure);
+          }
+        });
+    return answer;
+  }
+
+  private CompletableFuture<Report> beginPolled(Report arguments) {
+    CompletableFuture<Report> release = begin(arguments);
+    scope.then(
+        release, (_, _) -> scope.later(RESULT_NANOS, () -> begun.remove(arguments, release)));
+    return release;
+  }
+
+  private CompletableFuture<Report> begin(Report arguments) {
+    String name = arguments.text("model");
+    String version = arguments.text("version");
+    Request request =
+        new Request(name, version, optionsOf(arguments), arguments.flag("stays"), false);
+    CompletableFuture<?> cleared =
+        arguments.flag("overrideGate")
+            ? registry.override(name, version, "by " + arguments.text("operator"))
+            : CompletableFuture.allOf();
+    return cleared
+        .thenCompose(_ -> registry.begin(request))
+        .thenApply(entry -> Report.of("release", entry.releases()));
   }
 
   private CompletableFuture<ModelEntry> current(String name) {
@@ -140,7 +193,30 @@ final class RegistryOperations implements Operable {
     return member
         .map(own -> own.files.lineage(entry))
         .orElse(CompletableFuture.completedFuture(List.of()))
-        .thenApply(lineage -> history(entry).with("lineage", lineage));
+        .thenApply(lineage -> history(entry).with("lineage", lineage))
+        .thenCombine(
+            member
+                .map(own -> own.results(entry, Read.LOCAL).thenApply(RegistryOperations::reportOf))
+                .orElse(CompletableFuture.completedFuture(Report.EMPTY)),
+            Report::with);
+  }
+
+  private static Report reportOf(ModelResults results) {
+    return Report.of(
+            "gates",
+            results.gates().stream()
+                .map(gate ->
+                    Report.of("version", gate.version())
+                        .with("wallMillis", gate.time().toEpochMilli())
+                        .with("decision", gate.decision())
+                        .with("detail", gate.detail()))
+                .toList())
+        .with(
+            "results",
+            results.outcomes().stream()
+                .filter(row -> !row.isRunning())
+                .map(row -> Report.of("release", row.release()).with(RegistryReport.of(row)))
+                .toList());
   }
 
   private static Report history(ModelEntry entry) {

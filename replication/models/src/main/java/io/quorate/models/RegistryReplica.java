@@ -2,6 +2,8 @@ package io.quorate.models;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.transport.Address;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.models.core.RegistryReplicaState;
@@ -42,13 +44,13 @@ final class RegistryReplica {
       ModelServer<?, ?> server, ReservedVersionLoader<?, ?> loadable, Predicate<String> served) {}
 
   /**
-   * The sources of a node. A member has checkpoints, and a client has addresses.
+   * The sources of a node. A member has its own stores, and a client has addresses.
    *
    * @param peers addresses of other replicas
    */
   record Supply(
       LocalModelFileStore files,
-      Optional<VersionCheckpointStore> checkpoints,
+      Optional<RegistryMember> member,
       List<Address> members,
       List<Address> peers) {}
 
@@ -59,6 +61,7 @@ final class RegistryReplica {
   final ModelDownloader downloads;
   final CrashMarkerStore marks;
   final ReplicaHeartbeatSender heartbeats;
+  final OutcomeUploader outcomes;
   private final ReleaseDriverClient client;
   private final FallbackPeerFinder peerFinder;
   private final Predicate<String> served;
@@ -87,8 +90,23 @@ final class RegistryReplica {
     this.marks = new CrashMarkerStore(context);
     this.client = new ReleaseDriverClient(context.environment(), context.scope(), supply.members);
     this.peerFinder = new FallbackPeerFinder(context, client, supply.peers);
-    this.downloads = new ModelDownloader(context, files, supply.checkpoints, this::report);
+    this.downloads =
+        new ModelDownloader(
+            context, files, supply.member.map(member -> member.files), this::report);
     this.heartbeats = new ReplicaHeartbeatSender(context, client, this::state, downloads::begin);
+    this.outcomes =
+        new OutcomeUploader(
+            context,
+            upload -> supply.member.isPresent() ? supply.member.get().add(upload) : send(upload));
+  }
+
+  /** Sends an upload to the driver, so that the uploads of a fleet share their writes. */
+  private CompletableFuture<?> send(RegistryMessage.Outcomes upload) {
+    NodeId driver =
+        client
+            .driver()
+            .orElseThrow(() -> new RefusedException("the replica has not reached the driver"));
+    return context.wire().ask(driver, upload, ReleaseDriverClient.TIMEOUT);
   }
 
   void begin() {
@@ -148,6 +166,7 @@ final class RegistryReplica {
   private void tick() {
     models.values().forEach(model -> model.traffic().tick());
     marks.sweep();
+    outcomes.tick();
     if (heartbeats.outage().isPresent()) {
       if (!isMember()) {
         peerFinder.consult(!context.copy().isKnown() || !downloads.isIdle());

@@ -5,11 +5,9 @@ import io.quorate.core.status.HealthFinding;
 import io.quorate.core.status.StatusReportCodec;
 import io.quorate.models.core.ModelEntry;
 import io.quorate.models.core.OutcomeJudge;
-import io.quorate.models.core.OutcomeTally;
 import io.quorate.models.core.Probation;
 import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.models.core.ReleaseCore;
-import io.quorate.models.core.TrialId;
 import io.quorate.models.core.VersionRollout;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -109,24 +107,20 @@ final class RegistryReport {
 
   /** The outcomes of both versions in the latest trial, the stable version first. */
   private static List<Report> outcomes(ModelEntry entry, ReleaseDriver driver) {
-    List<Report> rows = new ArrayList<>();
-    Optional<TrialId> latest =
-        entry.candidateTrial().or(() -> entry.probation().map(Probation::trial));
-    for (TrialId trial : latest.stream().toList()) {
-      OutcomeTally tally = driver.outcomes(entry.name(), trial);
-      OutcomeJudge.summary(tally, false).ifPresent(own -> rows.add(of(trial.stable(), own)));
-      OutcomeJudge.summary(tally, true).ifPresent(own -> rows.add(of(trial.version(), own)));
-    }
-    return rows;
+    return entry.candidateTrial().or(() -> entry.probation().map(Probation::trial)).stream()
+        .flatMap(trial -> driver.outcomes(entry.name(), trial).stream())
+        .map(RegistryReport::of)
+        .toList();
   }
 
-  private static Report of(String version, OutcomeJudge.Summary outcomes) {
+  static Report of(ModelResults.Outcomes outcomes) {
     double mean = outcomes.mean();
-    return Report.of("version", version)
+    Optional<Double> margin = outcomes.margin().stream().boxed().findAny();
+    return Report.of("version", outcomes.version())
         .with("count", outcomes.count())
         .with("mean", OutcomeJudge.text(mean))
-        .with("low", outcomes.margin().map(margin -> OutcomeJudge.text(mean - margin)))
-        .with("high", outcomes.margin().map(margin -> OutcomeJudge.text(mean + margin)));
+        .with("low", margin.map(half -> OutcomeJudge.text(mean - half)))
+        .with("high", margin.map(half -> OutcomeJudge.text(mean + half)));
   }
 
   private static Report of(ServedModel model, Optional<ReleaseDriver> driver) {

@@ -8,19 +8,26 @@ import java.util.concurrent.CompletableFuture;
 /**
  * Passes each request of another node to this node's replica, or to its driver if it is a member.
  */
-record RegistryRequestRouter(RegistryReplica replica, Optional<ReleaseDriver> driver)
+record RegistryRequestRouter(RegistryReplica replica, Optional<RegistryMember> member)
     implements RegistryMessenger.Receiver {
   @Override
   public CompletableFuture<RegistryMessage> answer(NodeId from, RegistryMessage request) {
     return replica
         .answer(request)
-        .or(() -> driver.map(own -> own.answer(from, request)))
+        .or(() -> member.map(own -> answer(own, from, request)))
         .orElseThrow(
             () -> new RefusedException("the address belongs to a replica, not to a member"));
   }
 
+  private static CompletableFuture<RegistryMessage> answer(
+      RegistryMember member, NodeId from, RegistryMessage request) {
+    return request instanceof RegistryMessage.Outcomes upload
+        ? member.add(upload).thenApply(_ -> new RegistryMessage.Stored())
+        : member.driver.answer(from, request);
+  }
+
   @Override
   public void onDisconnected(NodeId peer) {
-    driver.flatMap(ReleaseDriver::fleet).ifPresent(fleet -> fleet.leases().disconnect(peer));
+    member.flatMap(own -> own.driver.fleet()).ifPresent(fleet -> fleet.leases().disconnect(peer));
   }
 }

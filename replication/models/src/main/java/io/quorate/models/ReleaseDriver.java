@@ -12,9 +12,9 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.transport.Address;
+import io.quorate.models.OutcomeMonitor.Key;
 import io.quorate.models.core.CrashLog;
 import io.quorate.models.core.ModelEntry;
-import io.quorate.models.core.OutcomeTally;
 import io.quorate.models.core.Probation;
 import io.quorate.models.core.ReleaseCore;
 import io.quorate.models.core.ReplicaLeaseTable;
@@ -58,13 +58,12 @@ final class ReleaseDriver {
   private static final String REPLICAS = "model_replicas";
   private static final String ROLLBACKS = "model_rollbacks_total";
 
-  private record Key(String name, TrialId trial) {}
-
   private final Environment environment;
   private final Scope scope;
   private final ModelCatalog catalog;
   private final ModelCatalogCopy copy;
   private final ModelCatalogFollower follower;
+  private final OutcomeMonitor outcomes;
   private final ClusterNode.Election election;
   private final List<Registration> registrations = new ArrayList<>();
   private final Map<Key, ReleaseCore> cores = new HashMap<>();
@@ -83,7 +82,13 @@ final class ReleaseDriver {
   private long rounds;
   private volatile int replicas;
 
-  ReleaseDriver(Cluster cluster, Scope scope, ModelCatalog catalog, ModelCatalogFollower follower) {
+  ReleaseDriver(
+      Cluster cluster,
+      Scope scope,
+      ModelCatalog catalog,
+      ModelCatalogFollower follower,
+      OutcomeMonitor outcomes) {
+    this.outcomes = outcomes;
     this.environment = cluster.environment();
     this.scope = scope;
     this.catalog = catalog;
@@ -97,6 +102,7 @@ final class ReleaseDriver {
         REPLICAS, "Processes that hold a lease with this member; 0 unless it is elected.");
     metrics.describe(ROLLBACKS, "Versions that this member has rolled back by itself.");
     metrics.gauge(REPLICAS, () -> replicas);
+    registrations.add(outcomes.measure(metrics));
     scope.execute(() -> copy.listen(() -> fleet.ifPresent(FleetRequestHandler::onCatalogChanged)));
     scope.every(ROUND_NANOS, () -> fleet.ifPresent(this::round));
   }
@@ -111,6 +117,7 @@ final class ReleaseDriver {
     fleet.ifPresent(FleetRequestHandler::close);
     fleet = Optional.empty();
     cores.clear();
+    outcomes.retain(Set.of());
     crashes = new CrashLog();
     progress.clear();
     replicas = 0;
@@ -156,24 +163,22 @@ final class ReleaseDriver {
       for (TrialId trial : entry.trials().keySet()) {
         Key key = new Key(entry.name(), trial);
         running.add(key);
-        if (!storing.contains(key.name) && (judgesAll || isReleasing(entry))) {
-          act(
-              entry,
-              trial,
-              cores
-                  .computeIfAbsent(key, first -> open(key, own.leases()))
-                  .decide(entry, own.leases(), crashes));
+        if (!storing.contains(key.name()) && (judgesAll || isReleasing(entry))) {
+          ReleaseCore core = cores.computeIfAbsent(key, first -> open(key, own.leases()));
+          outcomes.read(key, core::judge);
+          act(entry, trial, core.decide(entry, own.leases(), crashes));
         }
       }
     }
     cores.keySet().retainAll(running);
+    outcomes.retain(running);
     progress.keySet().retainAll(running.stream().map(Key::name).collect(Collectors.toSet()));
   }
 
   private ReleaseCore open(Key key, ReplicaLeaseTable leases) {
     // An alert on an increase needs the series before its first increment.
-    environment.metrics().counter(ROLLBACKS, "model", key.name);
-    return new ReleaseCore(key.name, key.trial, environment.self(), leases);
+    environment.metrics().counter(ROLLBACKS, "model", key.name());
+    return new ReleaseCore(key.name(), key.trial(), environment.self(), leases);
   }
 
   private static boolean isReleasing(ModelEntry entry) {
@@ -266,9 +271,8 @@ final class ReleaseDriver {
   }
 
   /** The outcomes of a trial; known only to the elected member. */
-  OutcomeTally outcomes(String name, TrialId trial) {
-    ReleaseCore core = cores.get(new Key(name, trial));
-    return core == null ? OutcomeTally.NONE : core.outcomes();
+  List<ModelResults.Outcomes> outcomes(String name, TrialId trial) {
+    return outcomes.summaries(new Key(name, trial));
   }
 
   /** Any thread: resigns. */

@@ -3,15 +3,16 @@ package io.quorate.models;
 import io.quorate.resilience.serving.Model;
 import java.time.Duration;
 import java.util.Objects;
-import java.util.Optional;
 
 /**
  * A comparison on held-out data that a version must pass before any user gets it.
  *
  * <p>A score that is NaN or infinite fails even a model's first version. If the main version
  * rejects the scorer's inputs with an {@link IllegalArgumentException}, the release is refused,
- * unless its plan allows a change of signature. The model's history keeps both scores of a version
- * that has failed the gate.
+ * unless its plan allows a change of signature. {@link ModelRegistry#results} has both scores.
+ *
+ * <p>A refused version gets no users, even from a call without a gate, until it passes a gate or
+ * {@link ModelRegistry#overrideGate} is called. A rollback may still return to it.
  *
  * @param scorer scores the new version, and then the main one
  * @param tolerance the fraction of the main version's score that the new one may lose; at least 0
@@ -47,18 +48,9 @@ public record ReleaseGate<I, O>(Scorer<I, O> scorer, double tolerance, Duration 
     return new ReleaseGate<>(scorer, tolerance, timeout);
   }
 
-  /**
-   * The reason to refuse a version. A main version without a finite score sets no standard.
-   *
-   * @param main the name of the main version
-   */
-  Optional<String> objection(double score, String main, double mainScore) {
-    String own = "the gate scores it " + (float) score;
-    if (!Double.isFinite(score)) {
-      return Optional.of(own);
-    }
-    return Double.isFinite(mainScore) && score < mainScore - tolerance * Math.abs(mainScore)
-        ? Optional.of(own + ", against " + (float) mainScore + " of version " + main)
-        : Optional.empty();
+  /** Returns whether a version passes. A main version without a finite score sets no standard. */
+  boolean admits(double score, double mainScore) {
+    return Double.isFinite(score)
+        && (!Double.isFinite(mainScore) || score >= mainScore - tolerance * Math.abs(mainScore));
   }
 }

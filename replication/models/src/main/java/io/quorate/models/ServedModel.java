@@ -111,6 +111,9 @@ final class ServedModel {
         .forEach(version -> offer(version, false));
     entry = next;
     Map<TrialId, ReleaseOptions> running = isServed ? entry.trials() : Map.of();
+    trials.values().stream()
+        .filter(trial -> !running.containsKey(trial.id))
+        .forEach(trial -> replica.outcomes.finish(trial.outcomes));
     trials.keySet().retainAll(running.keySet());
     replays.keySet().retainAll(running.keySet());
     running.forEach((id, options) ->
@@ -130,7 +133,9 @@ final class ServedModel {
             context.scope(),
             isRunning -> replica.marks.set(name, id.release(), isRunning),
             replica.heartbeats::sendSoon);
-    return new ReplicaTrial(name, id, options, activity, context.scope().nowNanos());
+    ReplicaTrial trial = new ReplicaTrial(name, id, options, activity, context.scope().nowNanos());
+    replica.outcomes.follow(trial.outcomes);
+    return trial;
   }
 
   /** Keeps the versions on trial that have just run marked as running, until the process ends. */
@@ -428,8 +433,7 @@ final class ServedModel {
         reason,
         trial.activity.isActive(),
         trial.tally(),
-        replica.marks.crashes(name, trial.id.release()),
-        trial.outcomes.tally());
+        replica.marks.crashes(name, trial.id.release()));
   }
 
   void close() {

@@ -9,6 +9,8 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Address;
 import io.quorate.models.core.ModelEntry;
+import io.quorate.models.core.OutcomeSpread;
+import io.quorate.models.core.OutcomeTally;
 import io.quorate.models.core.RegistryListCodec;
 import io.quorate.models.core.RegistryReplicaState;
 import io.quorate.models.core.RolloutWave;
@@ -16,10 +18,12 @@ import io.quorate.models.core.TrialId;
 import io.quorate.models.core.TrialTally;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalDouble;
 import java.util.Random;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -37,6 +41,24 @@ class MessageCodecTest {
       new RegistryMessage.Page(CURSOR, true, List.of(new ModelListing(ENTRY, 3, Map.of("1", "d"))));
 
   /** Version 2 is on probation, and version 3 has a pilot. */
+  private static final RegistryMessage.Outcomes UPLOAD =
+      new RegistryMessage.Outcomes(
+          "m",
+          new TrialId(1, "2", "1"),
+          7,
+          1,
+          9,
+          new OutcomeTally(
+              new TreeMap<>(Map.of(new OutcomeTally.Cell(33, 8), new OutcomeTally.Sum(2, 1, 2))),
+              OutcomeSpread.NONE,
+              OutcomeSpread.of(2, 3)));
+
+  private static final String TALLY_HEX =
+      "01082102014000000000000000"
+          + ("00" + "00".repeat(32) + "00")
+          + ("01" + "4000000000000000" + "00".repeat(8) + "4000000000000000".repeat(2))
+          + ("03" + "00".repeat(20) + "01400000000000000003");
+
   private static ModelEntry entry() {
     ModelEntry entry = ModelEntry.empty("m");
     for (String version : List.of("1", "2", "3")) {
@@ -94,7 +116,9 @@ class MessageCodecTest {
                 .toByteArray()),
         new RegistryMessage.Resolve("m", "z"),
         new RegistryMessage.Targets(
-            true, List.of(new RegistryMessage.Target("t", "z")), List.of(ADDRESS)));
+            true, List.of(new RegistryMessage.Target("t", "z")), List.of(ADDRESS)),
+        UPLOAD,
+        new RegistryMessage.Stored());
   }
 
   @Test
@@ -133,7 +157,38 @@ class MessageCodecTest {
                 + "01330e3030303030303030303030312d6101013300010000000000000000000304400000000000"
                 + "000005000101030003044000000000000000050607010101610000000000000009000000000000"
                 + "00000102013201310003044000000000000000050607010001310301013101640107036d2f3101"
-                + "08036d2f31010201090701010166010173010a016d017a010b01010174017a0103683a31");
+                + "08036d2f31010201090701010166010173010a016d017a010b01010174017a0103683a31"
+                + ("010c016d0101320131" + "0000000000000007" + "0109" + TALLY_HEX + "010d"));
+  }
+
+  @Test
+  void stored_outcomes_have_their_golden_bytes_and_count_an_upload_once() {
+    StoredOutcomes once = StoredOutcomes.empty(UPLOAD.trial()).plus(List.of(UPLOAD, UPLOAD), 9);
+
+    assertThat(HexFormat.of().formatHex(once.encode()))
+        .isEqualTo("01010132013109" + TALLY_HEX + "01" + "0000000000000007" + "0109");
+    assertThat(StoredOutcomes.decode(once.encode()).plus(List.of(UPLOAD), 9)).isEqualTo(once);
+    StoredOutcomes later = once.plus(List.of(UPLOAD), 1_000_000);
+    assertThat(later.senders()).isEmpty();
+    assertThat(later.tally().onTrial().count()).isOne();
+  }
+
+  @Test
+  void a_verdict_has_its_golden_bytes() {
+    GateVerdict verdict =
+        new GateVerdict(
+            new ModelResults.Gate(
+                "2",
+                ModelResults.Decision.REFUSED,
+                Instant.ofEpochMilli(5),
+                "d",
+                OptionalDouble.of(2),
+                OptionalDouble.empty()),
+            6);
+
+    assertThat(HexFormat.of().formatHex(verdict.encode()))
+        .isEqualTo("010132010000000000000005016401400000000000000000" + "0000000000000006");
+    assertThat(GateVerdict.decode(verdict.encode())).isEqualTo(verdict);
   }
 
   @Test

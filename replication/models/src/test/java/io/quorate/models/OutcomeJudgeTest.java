@@ -42,6 +42,7 @@ class OutcomeJudgeTest {
   private static boolean isRolledBack(long seed, Traffic traffic, double loss) {
     SplittableRandom random = new SplittableRandom(seed);
     OutcomeRecorder recorder = new OutcomeRecorder("m", TRIAL, ReleaseOptions.defaults());
+    OutcomeTally tally = OutcomeTally.NONE;
     int rounds = SHARES.length * ROUNDS_PER_STEP;
     List<List<Pending>> due = new ArrayList<>();
     IntStream.rangeClosed(0, rounds + LONGEST_DELAY).forEach(round -> due.add(new ArrayList<>()));
@@ -65,6 +66,7 @@ class OutcomeJudgeTest {
             recorder
                 .receipt(share, isNew ? "new" : "old", "user " + user, round * ROUND_MILLIS)
                 .orElseThrow();
+        recorder.answered(receipt);
         int copies = traffic == Traffic.REPORTS_ARE_RETRIED ? 1 + random.nextInt(5) : 1;
         for (int copy = 0; copy < copies; copy++) {
           due.get(round + delay).add(new Pending(receipt, value));
@@ -73,7 +75,9 @@ class OutcomeJudgeTest {
       for (Pending outcome : due.get(round)) {
         recorder.add(outcome.receipt, outcome.value, round * ROUND_MILLIS);
       }
-      if (OutcomeJudge.objection(recorder.tally()).isPresent()) {
+      long nowSeconds = round * ROUND_MILLIS / 1_000 + 1;
+      tally = tally.plus(recorder.take().orElse(OutcomeTally.NONE), nowSeconds);
+      if (OutcomeJudge.objection(tally, nowSeconds).isPresent()) {
         return true;
       }
     }
@@ -112,7 +116,7 @@ class OutcomeJudgeTest {
           recorder.receipt(50, i % 2 == 0 ? "new" : "old", "user " + i, 0).orElseThrow();
       recorder.add(receipt, random.nextDouble(100) < 85 - (i % 2 == 0 ? loss : 0) ? 1 : 0, 0);
     }
-    return recorder.tally();
+    return recorder.take().orElseThrow();
   }
 
   /** Outcomes are 1 or -1. Both versions get 55 % of ones during the step. */
@@ -126,20 +130,20 @@ class OutcomeJudgeTest {
           recorder.receipt(isStep ? 5 : 100, version, "user " + i, 0).orElseThrow();
       recorder.add(receipt, random.nextDouble(100) < (isStep ? 55 : laterPercent) ? 1 : -1, 0);
     }
-    return recorder.tally();
+    return recorder.take().orElseThrow();
   }
 
   @Test
   void outcomes_of_both_signs_may_drift_after_the_steps_but_not_collapse() {
-    assertThat(OutcomeJudge.objection(thumbs(50))).isEmpty();
-    assertThat(OutcomeJudge.objection(thumbs(10))).isPresent();
+    assertThat(OutcomeJudge.objection(thumbs(50), 1)).isEmpty();
+    assertThat(OutcomeJudge.objection(thumbs(10), 1)).isPresent();
   }
 
   @Test
   void six_thousand_outcomes_of_each_version_detect_a_loss_of_five_points() {
     long detected =
         IntStream.range(0, 100)
-            .filter(seed -> OutcomeJudge.objection(evenSplit(seed, 6_000, 5)).isPresent())
+            .filter(seed -> OutcomeJudge.objection(evenSplit(seed, 6_000, 5), 1).isPresent())
             .count();
     System.out.println(detected + " of 100 losses detected");
 
@@ -150,7 +154,7 @@ class OutcomeJudgeTest {
   void the_interval_contains_the_true_mean_in_about_95_of_100_splits() {
     long covered =
         IntStream.range(0, 500)
-            .mapToObj(seed -> OutcomeJudge.summary(evenSplit(seed, 500, 0), true).orElseThrow())
+            .mapToObj(seed -> OutcomeJudge.summary(evenSplit(seed, 500, 0), true, 1).orElseThrow())
             .filter(own -> Math.abs(own.mean() - 0.85) <= own.margin().orElseThrow())
             .count();
 

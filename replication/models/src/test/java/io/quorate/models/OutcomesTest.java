@@ -107,7 +107,8 @@ class OutcomesTest {
       traffic(all, all.pods(), 1, version -> version.equals("one") ? 0.3 : 0.6);
       all.run(30);
       isPaused = true;
-      all.run(6);
+      // The means cover all answers only once their outcomes have had time to arrive.
+      all.run(60);
       List<Report> rows = outcomes(all);
 
       assertThat(rows).extracting(row -> row.text("version")).containsExactly("one", "two");

@@ -60,6 +60,7 @@ class ReleaseGateTest {
     assertThat(node.answers).isNotEmpty().allMatch(answer -> answer.version().equals("good"));
 
     // The control: nothing else stops this version.
+    node.await(node.registry().overrideGate(MODEL, "bad"));
     node.await(node.registry().release(MODEL, "bad", AT_ONCE));
   }
 
@@ -73,9 +74,9 @@ class ReleaseGateTest {
     node.await(node.registry().rollback(MODEL, "equal"));
 
     assertThat(scores).isEqualTo(before);
-    assertThat(gate.objection(-1.005, "1", -1)).isEmpty();
-    assertThat(gate.objection(-1.02, "1", -1)).isPresent();
-    assertThat(gate.objection(0, "1", Double.NaN)).isEmpty();
+    assertThat(gate.admits(-1.005, -1)).isTrue();
+    assertThat(gate.admits(-1.02, -1)).isFalse();
+    assertThat(gate.admits(0, Double.NaN)).isTrue();
     assertThatIllegalArgumentException().isThrownBy(() -> gate.withTolerance(Double.NaN));
   }
 

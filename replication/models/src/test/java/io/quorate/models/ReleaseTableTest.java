@@ -290,7 +290,11 @@ class ReleaseTableTest {
       row.setUp.accept(all);
       all.traffic(row.callsPerSecond);
       all.publish("two");
-      all.await(all.first().begin(MODEL, "two", ReleaseOptions.defaults(), false));
+      all.await(
+          all.first()
+              .begin(
+                  new ReleaseGateRunner.Request(
+                      MODEL, "two", ReleaseOptions.defaults(), false, false)));
       String main = "";
       int probationSeconds = 0;
       for (int second = 1; second <= LONGEST_SECONDS; second++) {

@@ -201,6 +201,7 @@ final class Replicas implements AutoCloseable {
 
   boolean isReady(String name) {
     return node(name).isRunning()
+        && nodes.get(name).service() != null
         && nodes.get(name).service().ready().isDone()
         && on(name).versionOf(MODEL, "").isPresent();
   }

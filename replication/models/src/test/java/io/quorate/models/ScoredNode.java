@@ -2,7 +2,9 @@ package io.quorate.models;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -13,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
@@ -27,17 +30,26 @@ final class ScoredNode<T> implements AutoCloseable {
   final List<ModelRegistry.Answer<T>> answers = new ArrayList<>();
   private final SimNode<ModelRegistry<Integer, T>> node;
   private int calls;
+  private Cluster cluster;
 
   ScoredNode(Map<String, IntFunction<T>> versions) {
+    this(versions, Optional.empty());
+  }
+
+  ScoredNode(Map<String, IntFunction<T>> versions, Optional<ReleaseGate<Integer, T>> gate) {
     String self = "a=" + SimNode.addressOf(NodeId.of("a"));
     ModelRegistry.Loader<Integer, T> loader =
         files -> inputs -> inputs.stream().map(versions.get(files.version())::apply).toList();
     node =
         sim.node(
             NodeId.of("a"),
-            environment ->
-                ModelRegistry.open(
-                    Cluster.open(environment, ClusterOptions.of(self, self)), loader));
+            environment -> {
+              cluster = Cluster.open(environment, ClusterOptions.of(self, self));
+              return gate.isEmpty()
+                  ? ModelRegistry.open(cluster, loader)
+                  : ModelRegistry.open(
+                      cluster, loader, RegistryOptions.defaults(), _ -> true, gate.get());
+            });
     await(registry().ready());
     for (String version : new TreeSet<>(versions.keySet())) {
       await(registry().publish(MODEL, version, Map.of("file", ShardSource.of(new byte[1]))));
@@ -46,6 +58,10 @@ final class ScoredNode<T> implements AutoCloseable {
 
   ModelRegistry<Integer, T> registry() {
     return node.service();
+  }
+
+  ConsistentStore<String, byte[]> store() {
+    return cluster.store(ModelRegistry.NAME, Codec.STRING, Codec.BYTES);
   }
 
   /** From now on, a new user calls every 20 ms. */

@@ -143,10 +143,12 @@ final class ModelCommands {
       showOutcomes(survey);
       if (!name.isEmpty()) {
         showLineage(survey, models.get(0));
+        Report history = session().act(registry, "history", Report.of("model", name));
+        showResults(history);
         out.line("");
         out.table(
             "events",
-            session().act(registry, "history", Report.of("model", name)).reports("events"),
+            history.reports("events"),
             "TIME,VERSION,EVENT",
             event ->
                 List.of(
@@ -179,9 +181,41 @@ final class ModelCommands {
                     row.text("version"),
                     row.number("count"),
                     row.text("mean"),
-                    row.has("low")
-                        ? row.text("low") + " to " + row.text("high")
-                        : "too few users"));
+                    intervalOf(row)));
+      }
+    }
+
+    private static String intervalOf(Report row) {
+      return row.has("low") ? row.text("low") + " to " + row.text("high") : "too few outcomes";
+    }
+
+    /** Shows the final figures of earlier trials, and the decisions of gates. */
+    private void showResults(Report history) {
+      if (!history.reports("results").isEmpty()) {
+        out.line("");
+        out.table(
+            "results",
+            history.reports("results"),
+            "RELEASE,VERSION,OUTCOMES,FINAL MEAN,95 % INTERVAL",
+            row ->
+                List.of(
+                    row.number("release"),
+                    row.text("version"),
+                    row.number("count"),
+                    row.text("mean"),
+                    intervalOf(row)));
+      }
+      if (!history.reports("gates").isEmpty()) {
+        out.line("");
+        out.table(
+            "gates",
+            history.reports("gates"),
+            "TIME,VERSION,GATE",
+            row ->
+                List.of(
+                    Instant.ofEpochSecond(row.number("wallMillis") / 1_000),
+                    row.text("version"),
+                    row.text("decision") + ": " + row.text("detail")));
       }
     }
 

@@ -74,6 +74,11 @@ final class ModelReleaseRun {
       description = "Allow other inputs or outputs than those of the main version.")
   private boolean allowsSignatureChange;
 
+  @Option(
+      names = "--override-gate",
+      description = "Give the version users although a gate has refused it, or has not scored it.")
+  private boolean overridesGate;
+
   /** The options that were given, as fields of the action. */
   Report options() {
     if (Stream.of(!steps.isEmpty(), atOnce, split.isPresent()).filter(given -> given).count() > 1) {
@@ -88,6 +93,7 @@ final class ModelReleaseRun {
         .with("probationCalls", probationCalls)
         .with("probationMillis", probationTime.map(Duration::toMillis))
         .with("signatureChange", Optional.of(allowsSignatureChange).filter(given -> given))
+        .with("overrideGate", Optional.of(overridesGate).filter(given -> given))
         .with("maxSlowdown", maxSlowdown.map(BigDecimal::toPlainString));
   }
 
@@ -96,16 +102,49 @@ final class ModelReleaseRun {
     ClusterSession session = command.session();
     ReportedComponent registry = ModelCommands.registry(session.survey());
     ModelReport model = ModelCommands.requireVersion(registry, name, version);
-    if (!command.confirm(plan(model, version, request))) {
+    if (!command.confirm(
+        plan(model, version, request) + refusal(session, registry, model, version))) {
       return Main.DONE;
     }
-    Report release = request.with(session.act(registry, "release", request));
+    Report release = request.with(begin(command, registry, request.with("polls", true)));
     command.out.stepDone("began the release");
     Report outcome = follow(session, command.out, registry, release);
     command.out.field("rolledBack", outcome.has("rolledBack"));
     command.out.say(
         outcome.has("rolledBack") ? "Rolled back: " + outcome.text("rolledBack") + "." : "Done.");
     return outcome.has("rolledBack") ? Main.NO : Main.DONE;
+  }
+
+  /** The sentences about a gate's refusal of the version; empty if there is none. */
+  private String refusal(
+      ClusterSession session, ReportedComponent registry, ModelReport model, String version) {
+    String consequence =
+        overridesGate
+            ? " This overrides the refusal."
+            : " It gets no users unless it passes a gate now, or you add --override-gate.";
+    return session
+        .act(registry, "history", Report.of("model", model.name()))
+        .reports("gates")
+        .stream()
+        .filter(
+            gate -> gate.text("version").equals(version) && gate.text("decision").equals("refused"))
+        .filter(_ -> !model.main().equals(Optional.of(version)))
+        .map(gate -> " The version has failed its gate: " + gate.text("detail") + "." + consequence)
+        .findAny()
+        .orElse("");
+  }
+
+  /** Begins the release, and waits meanwhile for the registry's gate, if it has one. */
+  private static Report begin(
+      CliCommand.Planned command, ReportedComponent registry, Report request) {
+    Report answer = command.session().act(registry, "release", request);
+    if (answer.flag("scoring")) {
+      command.out.progress("waiting for the gate");
+    }
+    while (answer.flag("scoring")) {
+      answer = command.session().act(registry, "release", request);
+    }
+    return answer;
   }
 
   private String plan(ModelReport model, String version, Report request) {

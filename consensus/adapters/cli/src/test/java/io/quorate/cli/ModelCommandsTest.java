@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.models.ModelFiles;
 import io.quorate.models.ModelRegistry;
 import io.quorate.models.RegistryOptions;
+import io.quorate.models.ReleaseGate;
 import io.quorate.models.ReplicaOptions;
 import io.quorate.replication.training.ParameterLayout;
 import io.quorate.replication.training.Weights;
@@ -22,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -37,6 +39,7 @@ class ModelCommandsTest {
 
   private final Map<String, ModelRegistry<String, String>> registries = new TreeMap<>();
   private final Set<String> unable = new TreeSet<>();
+  private Runnable scoring;
 
   /** Opens a registry whose models answer with the content of the file that the input names. */
   private void open(Cluster cluster) {
@@ -66,6 +69,42 @@ class ModelCommandsTest {
     return cluster.quorate("publish ranker " + version + " " + file + " --execute");
   }
 
+  /** Opens a registry whose gate scores a version by the length of its text. */
+  private void openGated(Cluster cluster) {
+    String node = cluster.environment().self().value();
+    ReleaseGate<String, String> gate =
+        ReleaseGate.of(model -> {
+          scoring.run();
+          return model.predict(List.of("model.bin")).getFirst().length();
+        });
+    ModelRegistry.Loader<String, String> loader = files -> load(node, files);
+    registries.put(
+        node, ModelRegistry.open(cluster, loader, RegistryOptions.defaults(), _ -> true, gate));
+  }
+
+  @Test
+  void a_release_waits_for_the_gate_and_a_refused_version_needs_an_override() throws IOException {
+    try (Simulated cluster = new Simulated(1, 3, this::openGated)) {
+      scoring = () -> cluster.simulation.takeTime(Duration.ofSeconds(40));
+      publish(cluster, "1", "long").text();
+      publish(cluster, "2", "a").text();
+      assertThat(cluster.quorate("release ranker 1 --execute").text())
+          .contains("waiting for the gate", "Done.");
+
+      assertThat(cluster.quorate("release ranker 2 --split 5 --execute").text(Main.NO))
+          .contains("Rolled back", "scores it 1.0, against 4.0");
+      assertThat(cluster.quorate("release ranker 2").text())
+          .contains("has failed its gate", "--override-gate");
+      assertThat(predict(cluster, "n2", "model.bin")).isEqualTo("long");
+
+      cluster.quorate("release ranker 2 --at-once --override-gate --execute").text();
+      cluster.run(1);
+      assertThat(predict(cluster, "n2", "model.bin")).isEqualTo("a");
+      assertThat(cluster.quorate("models ranker").text())
+          .contains("1 passed: the gate scores it 4.0", "2 overridden: by ");
+    }
+  }
+
   @Test
   void an_operator_publishes_releases_finds_a_replica_that_lags_and_rolls_back()
       throws IOException {
@@ -91,15 +130,17 @@ class ModelCommandsTest {
       for (int user = 0; user < 500; user++) {
         ModelRegistry.Answer<String> answer =
             cluster.await(registries.get("n1").answer("ranker", "u" + user, "x", Deadline.none()));
-        double outcome = answer.version().equals("3") ? 0.75 : 0.5;
+        double outcome = answer.version().equals("3") ? 0.75 : user % 2;
         registries.get("n2").reportOutcome("ranker", answer.receipt(), outcome);
       }
       cluster.run(5);
       assertThat(cluster.quorate("models").text())
-          .containsPattern("ranker 1 4\\d\\d 0.5 0.5 to 0.5")
-          .containsPattern("ranker 3 \\d\\d 0.75 0.75 to 0.75");
+          .containsPattern("ranker 1 4\\d\\d 0.[45]\\d* 0.4\\d* to 0.5\\d*")
+          .containsPattern("ranker 3 \\d\\d 0.75 too few outcomes");
       cluster.quorate("rollback ranker 3 --execute").text();
       cluster.run(10);
+      assertThat(cluster.quorate("models ranker").text())
+          .containsPattern("FINAL MEAN(?s).* 3 3 \\d\\d 0.75");
       unable.add("n3");
       assertThat(cluster.quorate("release ranker 3 --steps 20 --step-time 8s --execute").text())
           .contains("... loading", "20 % of the users: 0 calls", "Done.");

@@ -13,7 +13,7 @@ public interface EndpointCarrier extends PeerCheckingTransport {
   int LOWEST_LEVEL = 4;
 
   /** The newest level of this release. A release that adds a kind of message raises it by one. */
-  int NEWEST_LEVEL = 4;
+  int NEWEST_LEVEL = 5;
 
   /** A request of this single byte asks for the newest level, which follows it in the answer. */
   byte LEVEL_PROBE = -1;

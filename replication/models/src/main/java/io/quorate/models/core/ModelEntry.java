@@ -50,6 +50,13 @@ public record ModelEntry(
      */
     static final String NO_REPLICAS = "loaded on 0 of 0 replicas after ";
 
+    /** Begins the detail of a gate's refusal. This text is part of the stored format too. */
+    public static final String GATE_SCORES = "the gate scores it ";
+
+    public boolean isGateRefusal() {
+      return kind == Kind.ROLLED_BACK && detail.startsWith(GATE_SCORES);
+    }
+
     boolean isUntried() {
       return kind == Kind.ROLLED_BACK && detail.startsWith(NO_REPLICAS);
     }
@@ -335,7 +342,8 @@ public record ModelEntry(
         wallMillis, Kind.ROLLED_BACK, version, Text.excerpt(reason, MAX_REASON_LENGTH));
   }
 
-  private void requireKept(String version) {
+  /** Throws a {@link RefusedException} unless the model has this version. */
+  public void requireKept(String version) {
     if (!versions.containsKey(version)) {
       throw new RefusedException(
           versions.isEmpty()

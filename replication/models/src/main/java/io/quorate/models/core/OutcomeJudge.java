@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.ToDoubleBiFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -17,6 +18,10 @@ import java.util.stream.Stream;
  * time of day. The variance is a jackknife over groups of users, so repeated outcomes of one user
  * add no certainty. The threshold is that of a normal mixture of likelihood ratios, which allows
  * for a test after each outcome. It is approximate, since the variance is estimated.
+ *
+ * <p>Early outcomes may differ from late ones, so answers count only once they are older than the
+ * usual delay of both versions. A delay shows only when its outcomes arrive. Until then, they are
+ * missing from the version's share of reported answers, and are assumed to be in its favour.
  */
 public final class OutcomeJudge {
   private static final double ODDS = 1_000;
@@ -35,8 +40,16 @@ public final class OutcomeJudge {
   /** The same against the stable version's past, which the time of day alone can explain. */
   private static final double LEAST_HISTORICAL_LOSS = 0.5;
 
-  /** Outcomes with a shorter mean delay than this fraction of the past ones are incomplete. */
-  private static final double MATURITY = 0.8;
+  /** The time that a reported outcome may take from its replica to the judge. */
+  private static final long UPLOAD_SECONDS = 7;
+
+  /** Outcomes that are missing after this time, and this many usual delays, will never come. */
+  private static final long LAST_SECONDS = 3_600;
+
+  private static final int LAST_DELAYS = 20;
+
+  /** The part of an interval's margin by which missing outcomes may be able to move its mean. */
+  private static final double MISSING_MARGIN = 0.25;
 
   /** Student's quantile for 95 % and {@link #FEWEST_GROUPS}. */
   private static final double QUANTILE = 2.13;
@@ -44,7 +57,9 @@ public final class OutcomeJudge {
   /**
    * The outcomes of one version.
    *
-   * @param margin half of the 95 % confidence interval of the mean; absent with too few users
+   * @param count all its outcomes
+   * @param mean that of the answers that the judge compares; of all outcomes if there are none
+   * @param margin half of the 95 % confidence interval of the mean; absent if it would not hold
    */
   public record Summary(long count, double mean, Optional<Double> margin) {}
 
@@ -84,50 +99,86 @@ public final class OutcomeJudge {
 
   private OutcomeJudge() {}
 
-  /** The reason to roll the version back; empty unless its outcomes are clearly lower. */
-  public static Optional<String> objection(OutcomeTally tally) {
-    return concurrentObjection(tally).or(() -> historicalObjection(tally));
+  /** The steps in which both versions have enough users, and the weight of each. */
+  private record Comparison(List<List<Sum>> own, List<List<Sum>> stable, List<Double> weights) {
+    static Comparison of(OutcomeSample sample) {
+      Comparison found = new Comparison(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+      for (int step = 0; step < OutcomeTally.LAST_STEP; step++) {
+        List<Sum> first = sample.groups(step, true);
+        List<Sum> second = sample.groups(step, false);
+        if (Math.min(usedGroups(first), usedGroups(second)) >= FEWEST_GROUPS) {
+          found.own.add(first);
+          found.stable.add(second);
+          found.weights.add(1 / (1.0 / sum(first).count() + 1.0 / sum(second).count()));
+        }
+      }
+      return found;
+    }
+
+    /** The weighted mean of a function of the sums of both versions, the one on trial first. */
+    double mean(ToDoubleBiFunction<Sum, Sum> function) {
+      double total = 0;
+      for (int i = 0; i < weights.size(); i++) {
+        total += weights.get(i) * function.applyAsDouble(sum(own.get(i)), sum(stable.get(i)));
+      }
+      return total / weights.stream().mapToDouble(weight -> weight).sum();
+    }
   }
 
-  private static Optional<String> concurrentObjection(OutcomeTally tally) {
-    List<List<Sum>> own = new ArrayList<>();
-    List<List<Sum>> stable = new ArrayList<>();
-    List<Double> weights = new ArrayList<>();
-    for (int step = 0; step < OutcomeTally.LAST_STEP; step++) {
-      List<Sum> first = tally.groups(step, true);
-      List<Sum> second = tally.groups(step, false);
-      if (Math.min(usedGroups(first), usedGroups(second)) >= FEWEST_GROUPS) {
-        own.add(first);
-        stable.add(second);
-        weights.add(1 / (1.0 / sum(first).count() + 1.0 / sum(second).count()));
-      }
+  /** The reason to roll the version back; empty unless its outcomes are clearly lower. */
+  public static Optional<String> objection(OutcomeTally tally, long nowSeconds) {
+    long delaySeconds = usualDelaySeconds(tally);
+    OutcomeSample mature = new OutcomeSample(tally, nowSeconds - delaySeconds);
+    OutcomeSample old =
+        new OutcomeSample(tally, nowSeconds - Math.max(LAST_SECONDS, LAST_DELAYS * delaySeconds));
+    return objection(mature, mature::explainedLoss).or(() -> objection(old, (_, _) -> 0));
+  }
+
+  private static long usualDelaySeconds(OutcomeTally tally) {
+    long seconds =
+        Math.max(tally.stable().usualDelaySeconds(), tally.onTrial().usualDelaySeconds());
+    // Whole seconds make some immediate outcomes seem a second late.
+    return seconds <= 1 ? 0 : seconds + UPLOAD_SECONDS;
+  }
+
+  private static Optional<String> objection(
+      OutcomeSample sample, ToDoubleBiFunction<Sum, Sum> explainedLoss) {
+    if (sample.isEmpty()) {
+      return Optional.empty();
     }
-    return weights.isEmpty()
-        ? Optional.empty()
-        : compare(Estimate.of(own, weights), Estimate.of(stable, weights), 0);
+    Comparison steps = Comparison.of(sample);
+    Optional<String> concurrent =
+        steps.weights.isEmpty()
+            ? Optional.empty()
+            : compare(
+                Estimate.of(steps.own, steps.weights),
+                Estimate.of(steps.stable, steps.weights),
+                steps.mean(explainedLoss));
+    return concurrent.or(() -> historicalObjection(sample, explainedLoss));
   }
 
   /** Once the version has all users, only the stable version's past remains for comparison. */
-  private static Optional<String> historicalObjection(OutcomeTally tally) {
-    List<Sum> own = tally.groups(OutcomeTally.LAST_STEP, true);
-    List<Sum> stable = pooled(tally, false, OutcomeTally.LAST_STEP);
-    if (Math.min(usedGroups(own), usedGroups(stable)) < FEWEST_GROUPS
-        || meanDelay(own) + 1 < MATURITY * meanDelay(stable)) {
+  private static Optional<String> historicalObjection(
+      OutcomeSample sample, ToDoubleBiFunction<Sum, Sum> explainedLoss) {
+    List<Sum> own = sample.groups(OutcomeTally.LAST_STEP, true);
+    List<Sum> stable = sample.pooled(OutcomeTally.LAST_STEP, false);
+    if (Math.min(usedGroups(own), usedGroups(stable)) < FEWEST_GROUPS) {
       return Optional.empty();
     }
     Estimate past = Estimate.of(stable);
     // Outcomes of both signs cancel, so their mean says nothing about their scale.
-    double deviation = hasBothSigns(tally) ? Math.sqrt(past.variance * past.size) : 0;
+    double deviation = hasBothSigns(sample) ? Math.sqrt(past.variance * past.size) : 0;
     double scale = Math.max(Math.abs(past.mean), deviation);
-    return compare(Estimate.of(own), past, LEAST_HISTORICAL_LOSS * scale)
-        .map(reason -> reason + " during the steps");
+    double allowed =
+        LEAST_HISTORICAL_LOSS * scale + explainedLoss.applyAsDouble(sum(own), sum(stable));
+    return compare(Estimate.of(own), past, allowed).map(reason -> reason + " during the steps");
   }
 
-  private static boolean hasBothSigns(OutcomeTally tally) {
+  private static boolean hasBothSigns(OutcomeSample sample) {
     DoubleSummaryStatistics means =
         IntStream.rangeClosed(0, OutcomeTally.LAST_STEP)
             .boxed()
-            .flatMap(step -> Stream.of(tally.groups(step, true), tally.groups(step, false)))
+            .flatMap(step -> Stream.of(sample.groups(step, true), sample.groups(step, false)))
             .flatMap(List::stream)
             .filter(group -> group.count() > 0)
             .mapToDouble(Sum::mean)
@@ -160,17 +211,32 @@ public final class OutcomeJudge {
             + " of the stable version");
   }
 
-  /** All outcomes of one version; empty if it has none. */
-  public static Optional<Summary> summary(OutcomeTally tally, boolean isOnTrial) {
-    List<Sum> groups = pooled(tally, isOnTrial, OutcomeTally.LAST_STEP + 1);
-    Sum all = sum(groups);
-    Optional<Double> margin =
-        usedGroups(groups) < FEWEST_GROUPS
-            ? Optional.empty()
-            : Optional.of(QUANTILE * Math.sqrt(Estimate.of(groups).variance));
-    return all.count() == 0
-        ? Optional.empty()
-        : Optional.of(new Summary(all.count(), all.mean(), margin));
+  /**
+   * The outcomes of one version; empty if it has none. The steps have the same weights for both
+   * versions, so that a trend over time favours neither.
+   */
+  public static Optional<Summary> summary(OutcomeTally tally, boolean isOnTrial, long nowSeconds) {
+    OutcomeSpread all = tally.spread(isOnTrial);
+    if (all.count() == 0) {
+      return Optional.empty();
+    }
+    Comparison steps =
+        Comparison.of(new OutcomeSample(tally, nowSeconds - usualDelaySeconds(tally)));
+    if (steps.weights.isEmpty()) {
+      return Optional.of(new Summary(all.count(), all.mean(), Optional.empty()));
+    }
+    Estimate estimate = Estimate.of(isOnTrial ? steps.own : steps.stable, steps.weights);
+    double margin = QUANTILE * Math.sqrt(estimate.variance);
+    double missing =
+        steps.mean((own, stable) ->
+            isOnTrial
+                ? OutcomeSample.missingShare(own, stable)
+                : OutcomeSample.missingShare(stable, own));
+    boolean holds =
+        all.hasNormalMean(Math.round(estimate.size))
+            && missing * (all.max() - all.min()) <= MISSING_MARGIN * margin;
+    return Optional.of(
+        new Summary(all.count(), estimate.mean, holds ? Optional.of(margin) : Optional.empty()));
   }
 
   /** Four significant digits. */
@@ -178,23 +244,15 @@ public final class OutcomeJudge {
     return BigDecimal.valueOf(value).round(new MathContext(4)).stripTrailingZeros().toPlainString();
   }
 
-  private static List<Sum> pooled(OutcomeTally tally, boolean isOnTrial, int steps) {
-    List<List<Sum>> all =
-        IntStream.range(0, steps).mapToObj(step -> tally.groups(step, isOnTrial)).toList();
-    return IntStream.range(0, OutcomeTally.GROUPS)
-        .mapToObj(group -> sum(all.stream().map(step -> step.get(group)).toList()))
-        .toList();
-  }
-
   private static Sum sum(List<Sum> parts) {
-    return parts.stream().reduce(Sum.ZERO, Sum::plus);
+    Sum all = Sum.ZERO;
+    for (Sum part : parts) {
+      all = all.plus(part);
+    }
+    return all;
   }
 
   private static long usedGroups(List<Sum> groups) {
     return groups.stream().filter(group -> group.count() > 0).count();
-  }
-
-  private static double meanDelay(List<Sum> groups) {
-    return (double) sum(groups).delaySeconds() / sum(groups).count();
   }
 }

@@ -1,19 +1,22 @@
 package io.quorate.models.core;
 
-import java.util.ArrayList;
 import java.util.Collections;
-import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The outcomes of one trial's answers, summed in a bounded number of cells. A cell is one step of
- * the release, one of the two versions, and one group of users. Tallies add up. Immutable.
+ * The answers and outcomes of one trial, summed in a bounded number of cells. A cell is one step of
+ * the release, one of the two versions, one group of users, and one period in which the answers
+ * were given. Tallies add up. Immutable.
  *
- * @param cells the cells that have outcomes, by {@link #cellOf}
+ * <p>Periods merge as they age, so that there are at most two for each doubling of the age.
+ *
+ * @param cells the cells that have answers or outcomes
+ * @param stable the distribution of the stable version's outcomes
+ * @param onTrial the same for the version on trial
  */
-public record OutcomeTally(SortedMap<Integer, Sum> cells) {
+public record OutcomeTally(
+    SortedMap<Cell, Sum> cells, OutcomeSpread stable, OutcomeSpread onTrial) {
   /**
    * Each user belongs to one group, so groups are independent even if a user's outcomes are not.
    */
@@ -22,25 +25,63 @@ public record OutcomeTally(SortedMap<Integer, Sum> cells) {
   /** The step in which the version has all users. The steps before it have lower numbers. */
   public static final int LAST_STEP = 7;
 
+  /** The number of combinations of a step, a version and a group. */
   public static final int CELLS = (LAST_STEP + 1) * 2 * GROUPS;
-  public static final OutcomeTally NONE = new OutcomeTally(new TreeMap<>());
 
-  private static final int NUMBERS_PER_CELL = 5;
+  public static final OutcomeTally NONE =
+      new OutcomeTally(new TreeMap<>(), OutcomeSpread.NONE, OutcomeSpread.NONE);
 
   /**
-   * Some outcomes.
+   * The place of some answers.
    *
-   * @param delaySeconds the total time between their answers and their reports
+   * @param number the result of {@link #cellOf}
+   * @param endSeconds the wall-clock time before which all of them were given
    */
-  public record Sum(long count, double total, long delaySeconds) {
+  public record Cell(int number, long endSeconds) implements Comparable<Cell> {
+    /**
+     * The cell of an answer. Its period is the longest one that is aligned to its length, a power
+     * of two, and has ended at least that long ago.
+     */
+    public static Cell of(int number, long answeredSeconds, long nowSeconds) {
+      long length = 1;
+      while (endOf(answeredSeconds, 2 * length) + 2 * length <= nowSeconds) {
+        length *= 2;
+      }
+      return new Cell(number, endOf(answeredSeconds, length));
+    }
+
+    private static long endOf(long seconds, long length) {
+      return (seconds | (length - 1)) + 1;
+    }
+
+    public boolean isOnTrial() {
+      return number / GROUPS % 2 == 1;
+    }
+
+    @Override
+    public int compareTo(Cell other) {
+      return endSeconds == other.endSeconds
+          ? Integer.compare(number, other.number)
+          : Long.compare(endSeconds, other.endSeconds);
+    }
+  }
+
+  /**
+   * The content of some cells.
+   *
+   * @param answers the answers that callers have got, with or without an outcome
+   * @param count the outcomes
+   * @param total the sum of the outcomes
+   */
+  public record Sum(long answers, long count, double total) {
     static final Sum ZERO = new Sum(0, 0, 0);
 
     public Sum plus(Sum other) {
-      return new Sum(count + other.count, total + other.total, delaySeconds + other.delaySeconds);
+      return new Sum(answers + other.answers, count + other.count, total + other.total);
     }
 
     Sum negated() {
-      return new Sum(-count, -total, -delaySeconds);
+      return new Sum(-answers, -count, -total);
     }
 
     double mean() {
@@ -57,55 +98,26 @@ public record OutcomeTally(SortedMap<Integer, Sum> cells) {
     return (2 * step + (isOnTrial ? 1 : 0)) * GROUPS + group;
   }
 
-  /** The sums of all groups in one step of one version. */
-  List<Sum> groups(int step, boolean isOnTrial) {
-    List<Sum> groups = new ArrayList<>();
-    for (int group = 0; group < GROUPS; group++) {
-      groups.add(cells.getOrDefault(cellOf(step, isOnTrial, group), Sum.ZERO));
-    }
-    return groups;
+  OutcomeSpread spread(boolean isOnTrial) {
+    return isOnTrial ? onTrial : stable;
   }
 
-  /** Adds the growth of one process's tally from {@code earlier} to {@code later}. */
-  OutcomeTally plusGrowth(OutcomeTally earlier, OutcomeTally later) {
-    SortedMap<Integer, Sum> next = new TreeMap<>(cells);
-    later.cells.forEach((cell, sum) -> {
-      Sum growth = sum.plus(earlier.cells.getOrDefault(cell, Sum.ZERO).negated());
-      if (growth.count > 0) {
-        next.merge(cell, growth, Sum::plus);
+  /** Adds another tally, and merges the periods that have aged. */
+  public OutcomeTally plus(OutcomeTally other, long nowSeconds) {
+    SortedMap<Cell, Sum> next = merged(cells, nowSeconds);
+    merged(other.cells, nowSeconds).forEach((cell, sum) -> next.merge(cell, sum, Sum::plus));
+    return new OutcomeTally(next, stable.plus(other.stable), onTrial.plus(other.onTrial));
+  }
+
+  /** Returns the same sums, in the periods of the time {@code nowSeconds}. */
+  public static SortedMap<Cell, Sum> merged(SortedMap<Cell, Sum> cells, long nowSeconds) {
+    SortedMap<Cell, Sum> next = new TreeMap<>(cells);
+    cells.forEach((cell, _) -> {
+      Cell aged = Cell.of(cell.number, cell.endSeconds - 1, nowSeconds);
+      if (aged.endSeconds != cell.endSeconds) {
+        next.merge(aged, next.remove(cell), Sum::plus);
       }
     });
-    return new OutcomeTally(next);
-  }
-
-  /** For each cell: its number, count, the upper and lower bits of its total, and its delay. */
-  public List<Long> toNumbers() {
-    List<Long> numbers = new ArrayList<>();
-    for (Map.Entry<Integer, Sum> cell : cells.entrySet()) {
-      Sum sum = cell.getValue();
-      long bits = Double.doubleToLongBits(sum.total);
-      numbers.addAll(
-          List.of(
-              (long) cell.getKey(), sum.count, bits >>> 32, bits & 0xFFFF_FFFFL, sum.delaySeconds));
-    }
-    return numbers;
-  }
-
-  /**
-   * The inverse of {@link #toNumbers}.
-   *
-   * @throws IllegalArgumentException if the numbers have another form
-   */
-  public static OutcomeTally ofNumbers(List<Long> numbers) {
-    SortedMap<Integer, Sum> cells = new TreeMap<>();
-    for (int i = 0; i + NUMBERS_PER_CELL <= numbers.size(); i += NUMBERS_PER_CELL) {
-      long cell = numbers.get(i);
-      double total = Double.longBitsToDouble(numbers.get(i + 2) << 32 | numbers.get(i + 3));
-      if (cell < 0 || cell >= CELLS || !Double.isFinite(total)) {
-        throw new IllegalArgumentException("cell " + cell + " of outcomes has the total " + total);
-      }
-      cells.put((int) cell, new Sum(numbers.get(i + 1), total, numbers.get(i + 4)));
-    }
-    return new OutcomeTally(cells);
+    return next;
   }
 }

@@ -67,19 +67,7 @@ public record RegistryReplicaState(
       String reason,
       boolean active,
       TrialTally tally,
-      List<Long> crashes,
-      OutcomeTally outcomes) {
-    /** Creates a trial without outcomes. */
-    public OfTrial(
-        TrialId id,
-        Stage stage,
-        String reason,
-        boolean active,
-        TrialTally tally,
-        List<Long> crashes) {
-      this(id, stage, reason, active, tally, crashes, OutcomeTally.NONE);
-    }
-  }
+      List<Long> crashes) {}
 
   public Optional<OfModel> model(String name) {
     return Optional.ofNullable(models.get(name));

@@ -31,9 +31,6 @@ public final class ReleaseCore {
 
   private TrialTally total = TrialTally.NONE;
 
-  // The same for outcomes, with the objection that they support.
-  private final Map<Long, OutcomeTally> countedOutcomes = new HashMap<>();
-  private OutcomeTally outcomes = OutcomeTally.NONE;
   private Optional<String> outcomeObjection = Optional.empty();
 
   /** The latest failure of a call, as a suffix for a reason; empty before the first. */
@@ -74,7 +71,6 @@ public final class ReleaseCore {
       calledNanos = nowNanos;
     }
     collect(leases);
-    collectOutcomes(leases);
     if (release.isEmpty() && id.stable().isEmpty() && mostAnswers() >= Probation.FIRST_ANSWERS) {
       return new TrialDecision.Pass();
     }
@@ -143,26 +139,9 @@ public final class ReleaseCore {
     counted.keySet().removeIf(process -> leases.find(process).isEmpty());
   }
 
-  private void collectOutcomes(ReplicaLeaseTable leases) {
-    OutcomeTally before = outcomes;
-    for (ReplicaLeaseTable.Lease lease : leases.all()) {
-      OutcomeTally last = countedOutcomes.getOrDefault(lease.process, OutcomeTally.NONE);
-      OutcomeTally now =
-          lease.state.trial(name, id).map(RegistryReplicaState.OfTrial::outcomes).orElse(last);
-      if (!now.equals(last)) {
-        countedOutcomes.put(lease.process, now);
-        outcomes = outcomes.plusGrowth(last, now);
-      }
-    }
-    countedOutcomes.keySet().removeIf(process -> leases.find(process).isEmpty());
-    if (!outcomes.equals(before)) {
-      outcomeObjection = OutcomeJudge.objection(outcomes);
-    }
-  }
-
-  /** The outcomes of all processes that this driver has heard, including those that have ended. */
-  public OutcomeTally outcomes() {
-    return outcomes;
+  /** Judges the stored outcomes of this trial, for the next decisions. */
+  public void judge(OutcomeTally outcomes, long wallSeconds) {
+    outcomeObjection = OutcomeJudge.objection(outcomes, wallSeconds);
   }
 
   private static boolean hasServed(ReleaseOptions options, TrialTally tally, long nanos) {

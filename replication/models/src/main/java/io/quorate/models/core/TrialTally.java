@@ -9,7 +9,7 @@ import java.util.function.IntToLongFunction;
  * same time on one replica. Tallies of several replicas add up. Immutable.
  */
 public final class TrialTally {
-  /** The order is sent, and the outcomes follow the last count. */
+  /** The order is sent. Replicas of 0.4.0 send further numbers after the last count. */
   public enum Count {
     /** Calls of the users that the version has. */
     CALLS,

@@ -51,6 +51,12 @@ class ProcessesTest {
 
   @Test
   @Tag("campaign")
+  void the_outcomes_of_a_split_outlast_two_rolling_restarts_and_a_crash() throws Exception {
+    assertThat(run("results.py")).contains("the counts match the caller's own");
+  }
+
+  @Test
+  @Tag("campaign")
   void resident_memory_does_not_grow_with_releases() throws Exception {
     assertThat(run("memory.py")).contains("memory is stable");
   }
