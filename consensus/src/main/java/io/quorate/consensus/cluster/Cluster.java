@@ -132,8 +132,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     AgreedMembers.supply(context, PeerAuthorizer.of(environment), start.initialMembers());
     this.components = new OpenComponents(context);
     StoreMaintainer maintainer = new StoreMaintainer(context, components, this);
-    this.operations =
-        new ClusterOperations(context, components, maintainer, start.initialMembers());
+    this.operations = new ClusterOperations(context, components, maintainer, start);
     this.termination = new CompositeTermination(environment);
     termination.onFailure(operations::failed);
     termination.failWith(coordination.ended());
@@ -298,9 +297,14 @@ public final class Cluster implements ClusterNode, Lifecycle {
       throw new IllegalArgumentException(
           "initialMembers must be 1 to " + names.length + ", was " + initialMembers);
     }
-    List<NodeId> first = Stream.of(names).limit(initialMembers).map(NodeId::of).toList();
+    List<NodeId> all = Stream.of(names).map(NodeId::of).toList();
     return Environment.local(directory, names).stream()
-        .map(node -> openOn(node, ClusterOptions.of(Raft.open(node), first)))
+        .map(node -> {
+          ClusterOptions options =
+              ClusterOptions.of(Raft.open(node), all.subList(0, initialMembers));
+          // The first node starts before the others have addresses, so it names them instead.
+          return openOn(node, initialMembers == 1 ? options.withMajorityBootstrap(all) : options);
+        })
         .toList();
   }
 

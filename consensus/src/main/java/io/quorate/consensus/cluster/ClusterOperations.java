@@ -48,7 +48,7 @@ final class ClusterOperations implements Operable, ReadCheck {
   private final CatalogRequestHandler requests;
   private final StoreMaintainer maintainer;
   private final ReadMonitor reads;
-  private final SortedSet<NodeId> initialMembers;
+  private final GroupBootstrap.Start start;
 
   /** The last time at which this node knew a leader of the coordination group. */
   private volatile long ledNanos;
@@ -62,12 +62,12 @@ final class ClusterOperations implements Operable, ReadCheck {
       ClusterContext context,
       OpenComponents components,
       StoreMaintainer maintainer,
-      SortedSet<NodeId> initialMembers) {
+      GroupBootstrap.Start start) {
     this.maintainer = maintainer;
     this.reads = new ReadMonitor(context, this::isMember, this::limitNanos);
     this.context = context;
     this.components = components;
-    this.initialMembers = initialMembers;
+    this.start = start;
 
     this.requests =
         new CatalogRequestHandler(
@@ -167,7 +167,8 @@ final class ClusterOperations implements Operable, ReadCheck {
     ComponentDetail detail =
         new ComponentDetail.Cluster(
             standing(),
-            ComponentStatus.names(initialMembers),
+            ComponentStatus.names(start.initialMembers()),
+            start.isAlone(),
             Stream.concat(startups.stream().map(ComponentStartup::id), closed.maintained().stream())
                 .toList(),
             List.copyOf(awaited.keySet()),
@@ -190,7 +191,7 @@ final class ClusterOperations implements Operable, ReadCheck {
    * Afterwards, the groups name the nodes.
    */
   private Collection<NodeId> knownNodes() {
-    SortedSet<NodeId> known = new TreeSet<>(initialMembers);
+    SortedSet<NodeId> known = new TreeSet<>(start.initialMembers());
     context.identity().heardFrom().ifPresent(known::add);
     return context.bootstrap().hasLog() ? List.of() : known;
   }

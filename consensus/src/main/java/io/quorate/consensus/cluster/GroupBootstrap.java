@@ -32,6 +32,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -115,6 +116,8 @@ final class GroupBootstrap {
    *
    * @param expected the number of initial members that must run
    * @param known the number of nodes that the settings name at least, this one included
+   * @param isAlone true if this node is the only initial member, and its settings name no other
+   *     node. With an empty disk, it then bootstraps a cluster unless a member reaches it in time
    * @param addresses the configured addresses, at which initial members may return
    * @param witnesses finds further nodes that may have the data of an existing cluster
    */
@@ -122,6 +125,7 @@ final class GroupBootstrap {
       SortedSet<NodeId> initialMembers,
       int expected,
       int known,
+      boolean isAlone,
       List<Address> addresses,
       Supplier<CompletableFuture<List<NodeId>>> witnesses) {
     static Start of(ClusterOptions options, Environment node) {
@@ -129,11 +133,13 @@ final class GroupBootstrap {
       List<Address> peers = transport.peers().orElse(List.of());
       SortedSet<NodeId> initialMembers = options.initialMembers();
       List<Address> addresses = options.addresses().isEmpty() ? peers : options.addresses();
+      Set<NodeId> self = Set.of(node.self());
       if (options.witnesses().isPresent()) {
         return new Start(
             initialMembers,
             initialMembers.size() / 2 + 1,
             initialMembers.size(),
+            self.equals(initialMembers) && self.containsAll(options.witnesses().get()),
             addresses,
             () -> CompletableFuture.completedFuture(options.witnesses().get()));
       }
@@ -147,7 +153,12 @@ final class GroupBootstrap {
                       .filter(peer -> !isOwn(peer, transport) && !bound.contains(peer))
                       .count();
       return new Start(
-          initialMembers, initialMembers.size(), known, addresses, () -> nodesAt(peers, node));
+          initialMembers,
+          initialMembers.size(),
+          known,
+          self.equals(initialMembers) && known == 1,
+          addresses,
+          () -> nodesAt(peers, node));
     }
 
     private static boolean isOwn(Address address, TransportOptions transport) {

@@ -327,7 +327,8 @@ public final class NodeList implements AutoCloseable {
 
   /**
    * Adds {@code node}, once it runs and has opened {@link Coordination}. A new node can add itself
-   * through the list of {@link Coordination#remote}.
+   * through the list of {@link Coordination#remote}. A {@code Cluster} of one initial member
+   * refuses to grow until that member names another node among its peers.
    *
    * @param timeout the time after which the future fails. If the node does not answer, nothing has
    *     changed. Otherwise, the failure has the reason why a component does not follow, and the

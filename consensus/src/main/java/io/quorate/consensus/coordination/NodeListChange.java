@@ -22,6 +22,7 @@ import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.core.status.ComponentKinds;
 import io.quorate.core.status.HealthEvaluator;
+import io.quorate.core.status.NodeStatus;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -38,7 +39,7 @@ import java.util.function.Supplier;
  * One call that changes a {@link NodeList}, on the caller's process. Its steps run in this order:
  *
  * <ol>
- *   <li>Read the list, and wait until a new node runs.
+ *   <li>Read the list, wait until a new node runs, and check that a single node may grow.
  *   <li>Check that the catalog's entries can do without the leaving nodes.
  *   <li>Write the next list. From here on, the change continues even if the call fails.
  *   <li>Wait until the leader's {@link ReconcilerAttempt} has changed all components.
@@ -93,8 +94,11 @@ final class NodeListChange {
 
   CompletableFuture<Void> run() {
     repeat(() -> list.listing(deadlineNanos))
-        .thenCompose(found ->
-            check(found.value().nodes()).thenCompose(runs -> checkDeparture(found.value().nodes())))
+        .thenApply(found -> found.value().nodes())
+        .thenCompose(listed ->
+            check(listed)
+                .thenCompose(runs -> checkGrowth(listed))
+                .thenCompose(mayGrow -> checkDeparture(listed)))
         .thenCompose(checked -> repeat(this::write))
         .whenComplete((number, failure) -> written |= failure == null && number.isPresent())
         .thenCompose(number ->
@@ -144,6 +148,37 @@ final class NodeListChange {
                   + FailureInspector.cause(failure).getMessage()
                   + ". If it runs, name a member among its peers, or give its address",
               failure);
+        });
+  }
+
+  /** An initial member with a new disk can wait for the cluster's data only if it knows a peer. */
+  private CompletableFuture<Void> checkGrowth(SortedSet<NodeId> listed) {
+    SortedSet<NodeId> next = edit.applyTo(listed);
+    if (catalog.isEmpty() || listed.size() > 1 || next.size() < 2 || !next.containsAll(listed)) {
+      return CompletableFuture.allOf();
+    }
+    return repeat(() -> statusOf(listed.first()))
+        .thenAccept(status -> {
+          if (HealthEvaluator.lacksPeers(status)) {
+            throw new RefusedException(
+                "the cluster cannot grow, since its only initial member "
+                    + status.name()
+                    + " would begin a second cluster on a new disk. Restart "
+                    + status.name()
+                    + " with the addresses of the new nodes in withPeers, or in quorate.members");
+          }
+        });
+  }
+
+  private CompletableFuture<NodeStatus> statusOf(NodeId node) {
+    return observer
+        .survey(List.of(node), ComponentKinds.CLUSTER.kind())
+        .thenApply(survey -> {
+          NodeStatus status = survey.nodes().getFirst();
+          if (status.state() == NodeStatus.State.SILENT) {
+            throw new RefusedException("node " + node + " does not report its settings");
+          }
+          return status;
         });
   }
 

@@ -146,7 +146,8 @@ final class RaftGroupComponent implements NodeList.Component {
 
   /**
    * Leaves the votes to the initial members if the group would lose its majority with {@code self},
-   * which is closing. Running nodes get votes again afterwards.
+   * which is closing. Running nodes get votes again afterwards. A single initial member never gets
+   * the only vote, since it would acknowledge writes on one disk.
    *
    * @param initial all initial members, of which a majority must run as members of the group
    */
@@ -154,7 +155,7 @@ final class RaftGroupComponent implements NodeList.Component {
     Configuration now = group.status().configuration();
     SortedSet<NodeId> heirs = new TreeSet<>(initial);
     heirs.retainAll(now.members());
-    if (!now.voters().contains(self) || 2 * heirs.size() <= initial.size()) {
+    if (!now.voters().contains(self) || heirs.size() < 2 || 2 * heirs.size() <= initial.size()) {
       return CompletableFuture.allOf();
     }
     List<NodeId> others = now.voters().stream().filter(node -> !node.equals(self)).toList();

@@ -34,6 +34,9 @@ final class Nodes implements AutoCloseable {
   /** Prepares the environment of each node that starts from now on. */
   Consumer<Environment> preparation = environment -> {};
 
+  /** The nodes that node a names as its peers from its next start on. */
+  List<String> peers = List.of();
+
   private final Map<String, SimNode<Cluster>> nodes = new TreeMap<>();
   private final Map<NodeId, ShardedStore<String, byte[]>> files = new TreeMap<>();
 
@@ -58,12 +61,19 @@ final class Nodes implements AutoCloseable {
                 NodeId.of(name),
                 environment -> {
                   preparation.accept(environment);
-                  Cluster cluster = Cluster.open(environment, options);
+                  Cluster cluster = Cluster.open(environment, withPeers(name));
                   application.accept(cluster);
                   return cluster;
                 }));
       }
     }
+  }
+
+  private ClusterOptions withPeers(String name) {
+    return name.equals("a") && !peers.isEmpty()
+        ? options.withEnvironment(
+            own -> own.withPeers(peers.stream().map(NodeId::of).map(SimNode::addressOf).toList()))
+        : options;
   }
 
   /** Starts the nodes, and waits until they are ready. */

@@ -7,7 +7,6 @@ import io.quorate.core.pubsub.TopicOptions;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
@@ -36,19 +35,15 @@ class VotersTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"a, 0", "a, 1", "a, 7", "a b c, 0", "a b c, 7"})
-  void no_sequence_of_orderly_stops_of_added_nodes_loses_the_majority(
-      String names, int pauseSeconds) {
-    String[] initialMembers = names.split(" ");
-    try (Nodes nodes = new Nodes(1, initialMembers)) {
-      nodes.run(initialMembers);
+  @ValueSource(ints = {0, 7})
+  void no_sequence_of_orderly_stops_of_added_nodes_loses_the_majority(int pauseSeconds) {
+    try (Nodes nodes = new Nodes(1, "a", "b", "c")) {
+      nodes.run("a", "b", "c");
       nodes.add("a", "p", "q", "r", "s");
       nodes.pass(10);
       assertThat(nodes.voters("a")).hasSize(5);
-      if (initialMembers.length > 1) {
-        nodes.node("c").kill();
-        nodes.pass(3);
-      }
+      nodes.node("c").kill();
+      nodes.pass(3);
 
       for (String name : List.of("p", "q", "r", "s")) {
         nodes.node(name).closeGradually();

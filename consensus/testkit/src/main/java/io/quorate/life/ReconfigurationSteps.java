@@ -5,8 +5,10 @@ import io.quorate.consensus.coordination.NodeList;
 import io.quorate.core.NodeId;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.SimDisk;
+import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -45,9 +47,23 @@ final class ReconfigurationSteps<S> {
 
   void add() {
     SimulatedMachine<S> fresh = site.newMachine();
+    introduce(fresh);
     insist("add " + fresh, Optional.empty());
     site.members.add(fresh);
     site.eventLog.count(Step.ADD.title());
+  }
+
+  /** Restarts the only initial member with {@code fresh} as its peer, so that it may grow. */
+  private void introduce(SimulatedMachine<S> fresh) {
+    SimulatedMachine<S> first = site.members.getFirst();
+    if (site.program.initialMembers().equals(List.of(first.id)) && first.peers.isEmpty()) {
+      site.eventLog.tell("the operator restarts " + first + " with the peer " + fresh);
+      first.peers = List.of(SimNode.addressOf(fresh.id));
+      faults.disturb();
+      first.stop();
+      first.start();
+      site.within(120, first::serves);
+    }
   }
 
   void replace(SimulatedMachine<S> old) {

@@ -8,6 +8,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.sim.SimNode;
+import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -44,6 +45,9 @@ final class SimulatedMachine<S> {
 
   /** The running service; null if there is none. */
   private Process process;
+
+  /** The nodes that the only initial member names from its next start on. */
+  List<Address> peers = List.of();
 
   private long backoffSeconds = 1;
   private long nextStartNanos;
@@ -94,10 +98,10 @@ final class SimulatedMachine<S> {
       Process started = new Process(environment);
       String initialMembers =
           program.initialMembers().stream().map(this::entry).collect(Collectors.joining(","));
-      started.cluster =
-          Cluster.open(
-              environment,
-              site.plan.options().cluster().apply(ClusterOptions.of(entry(id), initialMembers)));
+      ClusterOptions options =
+          ClusterOptions.of(entry(id), initialMembers)
+              .withEnvironment(own -> peers.isEmpty() ? own : own.withPeers(peers));
+      started.cluster = Cluster.open(environment, site.plan.options().cluster().apply(options));
       started.service = program.application().open(started.cluster);
       process = started;
       if (!site.omitsStores) {

@@ -4,8 +4,13 @@ import static io.quorate.life.OperatedStores.KEYS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.cli.SimulatedCommandLine.Result;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import io.quorate.core.transport.Address;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.QuorumStore;
 import io.quorate.replication.quorum.WriteOptions;
@@ -217,6 +222,37 @@ class OperatorPromisesTest {
     shop.node("n4").restart();
     shop.run(10);
     assertThat(shop.quorate("doctor").text()).contains("n4 runs again", "quorate add n4 --execute");
+  }
+
+  @Test
+  void doctor_names_the_only_initial_member_of_a_grown_cluster_if_it_has_no_peers() {
+    List<Address> peers = new ArrayList<>();
+    shop =
+        new OperatedStores(
+            Simulation.of(SimulationOptions.seeded(1).withBuggify(false)),
+            1,
+            (node, options) ->
+                Cluster.open(node, options.withEnvironment(own -> own.withPeers(peers))));
+    shop.start("n1");
+    shop.start("n2");
+    shop.run(10);
+    assertThat(shop.quorate("add n2 --execute").text()).contains("the cluster cannot grow");
+    Runnable restart =
+        () -> {
+          shop.node("n1").kill();
+          shop.node("n1").restart();
+          shop.run(10);
+        };
+    peers.add(SimNode.addressOf(NodeId.of("n2")));
+    restart.run();
+    shop.succeed("add n2 --execute");
+    shop.succeed("doctor");
+
+    peers.clear();
+    restart.run();
+
+    assertThat(shop.quorate("doctor").text())
+        .contains("n1 can begin a second cluster", "withPeers");
   }
 
   @Test

@@ -118,6 +118,7 @@ public sealed interface ComponentDetail {
   /**
    * A node as a part of its cluster.
    *
+   * @param lacksPeers true for the only initial member, if its settings name no other node
    * @param opened the components that this node has handed to the cluster
    * @param awaited the components whose data this node has not had since it opened them
    * @param pending new components that cannot begin until other nodes open them
@@ -126,6 +127,7 @@ public sealed interface ComponentDetail {
   record Cluster(
       Standing standing,
       List<String> initialMembers,
+      boolean lacksPeers,
       List<ComponentId> opened,
       List<ComponentId> awaited,
       List<ComponentId> pending,
@@ -142,7 +144,15 @@ public sealed interface ComponentDetail {
         List<ComponentId> pending,
         Catalog catalog) {
       this(
-          standing, initialMembers, opened, awaited, pending, catalog, Reads.ANSWERED, Closed.NONE);
+          standing,
+          initialMembers,
+          false,
+          opened,
+          awaited,
+          pending,
+          catalog,
+          Reads.ANSWERED,
+          Closed.NONE);
     }
   }
 

@@ -72,6 +72,14 @@ public final class HealthEvaluator {
                 .isPresent());
   }
 
+  /**
+   * Returns whether {@code node} is the only initial member, and would begin a second cluster on a
+   * new disk because its settings name no other node.
+   */
+  public static boolean lacksPeers(NodeStatus node) {
+    return node.membership().filter(ComponentDetail.Cluster::lacksPeers).isPresent();
+  }
+
   /** The components that only a restart of {@code node} can bring back. */
   public static List<ComponentId> stopped(NodeStatus node) {
     return node.parts().stream()

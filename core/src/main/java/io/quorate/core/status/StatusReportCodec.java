@@ -111,6 +111,7 @@ public final class StatusReportCodec {
     } else if (detail instanceof ComponentDetail.Cluster cluster) {
       return out.put("standing", cluster.standing())
           .put("founders", cluster.initialMembers())
+          .put("lacksPeers", ifSet(cluster.lacksPeers()))
           .put("opened", texts(cluster.opened()))
           .put("awaited", texts(cluster.awaited()))
           .put("pending", texts(cluster.pending()))
@@ -452,6 +453,7 @@ public final class StatusReportCodec {
         in.constant("standing", ComponentDetail.Standing.class)
             .orElse(ComponentDetail.Standing.UNKNOWN),
         in.texts("founders"),
+        in.isSet("lacksPeers"),
         ids(in, "opened"),
         ids(in, "awaited"),
         ids(in, "pending"),

@@ -108,7 +108,7 @@ class DefaultRightsTest {
 
   @Test
   void nodes_join_after_the_initial_member_has_left_and_one_that_missed_this_catches_up() {
-    Cluster n1 = start(1);
+    Cluster n1 = start(1, address(2));
     Cluster n2 = start(2);
     Cluster n3 = start(3);
     n1.nodes().add(id(2), MINUTE).join();
@@ -131,7 +131,7 @@ class DefaultRightsTest {
 
   @Test
   void a_node_that_knows_no_present_member_joins_once_an_operator_has_introduced_them() {
-    Cluster n1 = start(1);
+    Cluster n1 = start(1, address(2));
     Cluster n2 = start(2);
     n1.nodes().add(id(2), MINUTE).join();
     n1.nodes().remove(id(1), MINUTE).join();

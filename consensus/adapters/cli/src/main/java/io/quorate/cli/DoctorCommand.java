@@ -38,6 +38,7 @@ final class DoctorCommand extends CliCommand {
     List<HealthFinding> findings = new ArrayList<>(assessment.problems());
     findings.addAll(ModelCommands.findings(before, now));
     findings.addAll(returned(now));
+    findings.addAll(withoutPeers(now));
     TopicFindings topics = TopicFindings.of(session(), now, INTERVAL);
     findings.addAll(topics.problems());
     if (now.group(ComponentKinds.COORDINATION_GROUP.name())
@@ -69,6 +70,18 @@ final class DoctorCommand extends CliCommand {
             + UnitFormat.count(now.nodes().size(), "node")
             + ".");
     return findings.isEmpty() ? Main.DONE : Main.NO;
+  }
+
+  /** The only initial member of a cluster that has grown, if its settings name no other node. */
+  private static List<HealthFinding> withoutPeers(ClusterSurvey survey) {
+    return survey.nodes().stream()
+        .filter(node -> survey.nodes().size() > 1 && HealthEvaluator.lacksPeers(node))
+        .map(node ->
+            new HealthFinding(
+                "The node " + node.name() + " can begin a second cluster on a new disk.",
+                "It is the only initial member, and its settings name no other node.",
+                "Restart it with the other members in withPeers, or in quorate.members."))
+        .toList();
   }
 
   /** The removed nodes that run again, and can still hand off the writes that only they have. */

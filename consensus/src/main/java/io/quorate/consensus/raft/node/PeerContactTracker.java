@@ -140,7 +140,8 @@ public final class PeerContactTracker {
             ? ""
             : "; cannot reach "
                 + unresponsive
-                + ": check that they are up and their addresses are set")
+                + ": check that they are up and their addresses are set. To shrink a cluster,"
+                + " remove nodes before they stop; if they are lost, see the command recover")
         + (reached.isEmpty()
             ? ""
             : "; no messages from "
