@@ -16,8 +16,9 @@ import java.util.stream.Stream;
 
 /**
  * Keeps the writes of one thread to one key in order, although a write may need several attempts.
- * Puts follow each other without waiting. A write that is likely to be repeated delays the later
- * ones, and a write that was overtaken all the same is refused. Thread-safe.
+ * Puts follow each other without waiting, and so do writes with the same condition. A write that is
+ * likely to be repeated delays other later ones, and a write that was overtaken all the same is
+ * refused. Thread-safe.
  */
 final class KeyWriteOrder {
   /** The longest wait in a line that advances, in time-outs of one operation. Bounds the line. */
@@ -63,28 +64,40 @@ final class KeyWriteOrder {
     this.timeoutNanos = timeoutNanos;
   }
 
-  /** Runs a write of the calling thread, which must make its attempts through the given sender. */
+  /** Runs a write of {@code thread}, which must make its attempts through the given sender. */
   <T> CompletableFuture<T> run(
+      CallingThread thread,
       byte[] key,
       KeyExpectation expected,
       Function<ShardAccess.AttemptSender, CompletableFuture<T>> attempts) {
-    // A later write can fulfil these conditions after they have failed.
-    boolean mayBeRepeated =
-        expected.equals(KeyExpectation.ABSENT) || expected.equals(KeyExpectation.PRESENT);
     // A user's codec may return an array that the caller reuses.
-    Origin origin = new Origin(CallingThread.current(), ByteBuffer.wrap(key.clone()));
-    Write write = enqueue(origin, mayBeRepeated);
+    Origin origin = new Origin(thread, ByteBuffer.wrap(key.clone()));
+    Write write = enqueue(origin, expected);
     return CompletableFuture.completedFuture(write)
         .thenCompose(attempts)
         .whenComplete((result, failure) -> write.end(failure == null));
   }
 
-  private Write enqueue(Origin origin, boolean mayBeRepeated) {
+  /** Completes when the present writes of {@code thread} to {@code key} have ended. */
+  CompletableFuture<Void> allEnded(CallingThread thread, byte[] key) {
+    Line line = lines.get(new Origin(thread, ByteBuffer.wrap(key)));
+    if (line == null) {
+      return CompletableFuture.allOf();
+    }
+    synchronized (line) {
+      return CompletableFuture.allOf(
+          Stream.iterate(line.last, Objects::nonNull, write -> write.earlier)
+              .map(write -> write.ended)
+              .toArray(CompletableFuture<?>[]::new));
+    }
+  }
+
+  private Write enqueue(Origin origin, KeyExpectation expected) {
     while (true) {
       Line line = lines.computeIfAbsent(origin, first -> new Line(first, scope.nowNanos()));
       synchronized (line) {
         if (!line.hasEnded()) {
-          Write write = new Write(line, ++line.lastNumber, mayBeRepeated);
+          Write write = new Write(line, ++line.lastNumber, expected);
           write.earlier = line.last;
           if (line.last != null) {
             line.last.later = write;
@@ -99,6 +112,7 @@ final class KeyWriteOrder {
   private final class Write implements ShardAccess.AttemptSender {
     private final Line line;
     private final long number;
+    private final KeyExpectation expected;
     private final CompletableFuture<Void> sent = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private boolean delaysLater;
@@ -111,10 +125,16 @@ final class KeyWriteOrder {
     /** The latest attempt; null before the first. */
     private CompletableFuture<Transaction.Outcome> attempt;
 
-    Write(Line line, long number, boolean mayBeRepeated) {
+    Write(Line line, long number, KeyExpectation expected) {
       this.line = line;
       this.number = number;
-      this.delaysLater = mayBeRepeated;
+      this.expected = expected;
+      this.delaysLater = mayBeRepeated();
+    }
+
+    /** A later write can fulfil these conditions after they have failed, unless it has the same. */
+    private boolean mayBeRepeated() {
+      return expected.equals(KeyExpectation.ABSENT) || expected.equals(KeyExpectation.PRESENT);
     }
 
     void end(boolean hasResult) {
@@ -176,7 +196,8 @@ final class KeyWriteOrder {
 
     private Optional<CompletableFuture<?>> obstacle() {
       if (earlier != null) {
-        if (attempt != null || earlier.delaysLater) {
+        boolean overlaps = mayBeRepeated() && expected.equals(earlier.expected);
+        if (attempt != null || (earlier.delaysLater && !overlaps)) {
           return Optional.of(earlier.ended);
         }
         return earlier.attempt == null ? Optional.of(earlier.sent) : Optional.empty();

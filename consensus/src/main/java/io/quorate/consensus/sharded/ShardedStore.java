@@ -10,9 +10,13 @@ import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.WatchOptions;
-import io.quorate.consensus.store.access.KeyUpdater;
+import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.consensus.store.access.LocalStores;
 import io.quorate.consensus.store.typed.KeyTypeGate;
+import io.quorate.consensus.store.typed.KeyUpdater;
+import io.quorate.consensus.store.typed.UpdateOrder;
+import io.quorate.consensus.store.typed.UpdateTurn;
+import io.quorate.consensus.store.typed.UpdatedKey;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
@@ -23,7 +27,6 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.argument.DurationClamp;
 import io.quorate.core.argument.Text;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.StoreCallMeter;
@@ -42,7 +45,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -78,6 +80,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private final LocalLeaderReader leaders;
   private final ShardAccess access;
   private final KeyWriteOrder writeOrder;
+  private final UpdateOrder updates;
   private final KeyTypeGate keyType;
   private final StoreCallMeter.Pair meters;
   private final TransactionCommitter transactions;
@@ -109,6 +112,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
     this.leaderZone = options.leaderZone();
     this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
+    this.updates = UpdateOrder.of(environment);
     this.writeOrder = new KeyWriteOrder(scope, options.operationTimeout().toNanos());
     this.keyType =
         new KeyTypeGate(
@@ -323,33 +327,68 @@ public final class ShardedStore<K, V> implements Lifecycle {
       K key, Function<? super Optional<V>, ? extends V> change) {
     Objects.requireNonNull(change, "change");
     byte[] bytes = codecs.newKey(key);
-    K own = codecs.key(ShardKeyFormat.value(bytes));
-    Executor callbacks = CallbackRoutes.of(environment).ofCaller();
-    return KeyUpdater.of(environment)
-        .run(
-            List.of(this, ByteBuffer.wrap(bytes)),
-            () -> get(own).thenComposeAsync(found -> replace(own, found, change), callbacks));
+    Consumer<Throwable> begun = meters.writes().begin();
+    CompletableFuture<Versioned<V>> updated =
+        KeyUpdater.of(environment)
+            .run(
+                new EncodedKey(bytes.clone()),
+                present -> {
+                  V next = change.apply(present.map(value -> codecs.value(value.clone())));
+                  byte[] encoded =
+                      codecs.encode(Objects.requireNonNull(next, "the result of change")).clone();
+                  return new KeyUpdater.Change<>(
+                      next,
+                      present.map(old -> codecs.unknownFields.merge(old, encoded)).orElse(encoded));
+                });
+    return meters.writes().observe(begun, updated);
   }
 
-  /** Completes with nothing if the key has changed since {@code found} was read. */
-  private CompletableFuture<Optional<Versioned<V>>> replace(
-      K key, Optional<Versioned<V>> found, Function<? super Optional<V>, ? extends V> change) {
-    V next =
-        Objects.requireNonNull(change.apply(found.map(Versioned::value)), "the result of change");
-    byte[] bytes = codecs.newKey(key);
-    CompletableFuture<Optional<Long>> written =
-        found.isEmpty()
-            ? putIfAbsent(key, next)
-            : on(now -> shard(now.shardOf(bytes)).timeLeft(ShardKeyFormat.value(bytes)))
-                .exceptionally(KeyUpdater::refuse)
-                .thenComposeAsync(
-                    left -> {
-                      Duration ttl = KeyUpdater.ttlOf(left).orElse(Duration.ZERO);
-                      ShardWrite write = new ShardWrite(Optional.of(codecs.encode(next)), ttl);
-                      return writeVersion(key, found.get().version(), write);
-                    },
-                    CallbackRoutes.of(environment).extensions());
-    return written.thenApply(version -> version.map(its -> new Versioned<>(next, its)));
+  private Object identityOf(byte[] key) {
+    return List.of(this, ByteBuffer.wrap(key));
+  }
+
+  /** A key for the updater, whose writes bypass both orders. */
+  private final class EncodedKey implements UpdatedKey {
+    private final byte[] key;
+
+    EncodedKey(byte[] key) {
+      this.key = key;
+    }
+
+    @Override
+    public Object identity() {
+      return identityOf(key);
+    }
+
+    @Override
+    public CompletableFuture<?> earlierWrites(CallingThread thread) {
+      return writeOrder.allEnded(thread, key);
+    }
+
+    @Override
+    public CompletableFuture<Registration> turn() {
+      return on(now -> UpdateTurn.await(shard(now.shardOf(key)), ShardKeyFormat.value(key)));
+    }
+
+    @Override
+    public CompletableFuture<Optional<Versioned<byte[]>>> read() {
+      Supplier<CompletableFuture<Optional<Versioned<byte[]>>>> read =
+          () -> ShardedStore.this.read(key, Read.LINEARIZABLE);
+      return keyType.isOpen() ? read.get() : keyType.pass(Read.LINEARIZABLE, read);
+    }
+
+    @Override
+    public CompletableFuture<Optional<Duration>> timeLeft() {
+      return on(now -> shard(now.shardOf(key)).timeLeft(ShardKeyFormat.value(key)));
+    }
+
+    @Override
+    public CompletableFuture<Optional<Long>> write(long version, byte[] value, Duration ttl) {
+      KeyExpectation expected =
+          version == 0 ? KeyExpectation.ABSENT : KeyExpectation.version(version);
+      ShardWrite write = new ShardWrite(Optional.of(value), ttl);
+      return on(now -> access.write(now.shardOf(key), key, write, expected));
+    }
   }
 
   /** As {@link ConsistentStore#delete(Object)}. */
@@ -378,7 +417,7 @@ public final class ShardedStore<K, V> implements Lifecycle {
                 found -> found);
     // The write takes its place in the order before the read.
     return written(() ->
-        writeOrder.run(
+        inOrder(
             bytes,
             expectation,
             sender ->
@@ -399,10 +438,24 @@ public final class ShardedStore<K, V> implements Lifecycle {
   private CompletableFuture<Optional<Long>> submit(
       K key, ShardWrite write, KeyExpectation expected) {
     byte[] bytes = codecs.newKey(key);
-    return writeOrder.run(
+    return inOrder(
         bytes,
         expected,
         sender -> on(now -> access.write(now.shardOf(bytes), bytes, write, expected, sender)));
+  }
+
+  /** Runs a write behind the calling thread's earlier updates and writes of {@code key}. */
+  private <T> CompletableFuture<T> inOrder(
+      byte[] key,
+      KeyExpectation expected,
+      Function<ShardAccess.AttemptSender, CompletableFuture<T>> attempts) {
+    CallingThread thread = CallingThread.current();
+    if (!updates.isIdle() && updates.delays(List.of(identityOf(key)))) {
+      byte[] own = key.clone();
+      return updates.writeLater(
+          List.of(identityOf(own)), () -> writeOrder.run(thread, own, expected, attempts));
+    }
+    return writeOrder.run(thread, key, expected, attempts);
   }
 
   /**

@@ -8,8 +8,8 @@ import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.consensus.replica.InternalKeyCodec;
 import io.quorate.consensus.replica.ResultDecodingMode;
+import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.consensus.store.access.DelayedWatcher;
-import io.quorate.consensus.store.access.KeyUpdater;
 import io.quorate.consensus.store.access.LocalAccess;
 import io.quorate.consensus.store.access.LocalStores;
 import io.quorate.consensus.store.access.RemoteAccess;
@@ -36,13 +36,16 @@ import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.consensus.store.typed.ActiveStoreWatch;
 import io.quorate.consensus.store.typed.KeyTypeGate;
 import io.quorate.consensus.store.typed.KeyTypeGateCache;
+import io.quorate.consensus.store.typed.KeyUpdater;
 import io.quorate.consensus.store.typed.UnknownFieldKeeper;
+import io.quorate.consensus.store.typed.UpdateOrder;
+import io.quorate.consensus.store.typed.UpdateTurn;
+import io.quorate.consensus.store.typed.UpdatedKey;
 import io.quorate.consensus.store.typed.WatchListener;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.argument.DurationClamp;
 import io.quorate.core.argument.Text;
@@ -67,6 +70,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * A map that all its nodes agree on: every operation on it is linearizable, on every node. Writes
@@ -84,7 +88,12 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   private static final int MIN_KEPT_MILLIS = 30;
   private static final int PAGE_ITEMS = 1_000;
 
+  static {
+    UpdateTurn.register(ConsistentStore::access);
+  }
+
   private final StoreAccess access;
+  private final UpdateOrder updates;
 
   /** The values that this process keeps; a view shares those of its store. */
   private final KeptValues kept;
@@ -114,6 +123,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     this.keyTypes = keyTypes;
     this.keyType = keyTypes.gateOf(access, keys);
     this.access = access;
+    this.updates = UpdateOrder.of(access.environment());
     this.kept = kept;
     this.keys = keys;
     this.values = values;
@@ -317,12 +327,16 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    * Reads the value of {@code key}, and replaces it with the result of {@code change}. If another
    * write comes first, this is repeated, so {@code change} must have no other effects. A write with
    * an unknown outcome is never repeated. The key keeps its time to live; each update can delay the
-   * expiry by the duration of one write.
+   * expiry by the duration of two writes.
+   *
+   * <p>Later writes of the calling thread to {@code key} wait for this update. Updates that wait
+   * for each other are combined: watchers then miss some of their values, and their results may
+   * share a version that is already outdated.
    *
    * @param change gets the present value, if there is one, and must not return null. It runs on a
    *     callback thread, and may block, but not for another update of the same key
    * @return the written value. Fails with the exception of {@code change}, which prevents the write,
-   *     or with a {@link RefusedException} if other writes came first for 30 seconds
+   *     or after 30 seconds of other writes or of a blocked function
    * @since 0.4.0
    */
   public CompletableFuture<Versioned<V>> update(
@@ -330,32 +344,65 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     Objects.requireNonNull(change, "change");
     byte[] bytes = encode(key);
     K own = decode(bytes.clone());
-    Executor callbacks = CallbackRoutes.of(environment()).ofCaller();
-    return KeyUpdater.of(environment())
-        .run(
-            access.identityOf(bytes),
-            () -> get(own).thenComposeAsync(found -> replace(own, found, change), callbacks));
+    Consumer<Throwable> begun = meters.writes().begin();
+    CompletableFuture<Versioned<V>> updated =
+        KeyUpdater.of(environment())
+            .run(
+                new EncodedKey(bytes.clone()),
+                present -> {
+                  V next = change.apply(present.map(value -> valueOf(own, value.clone())));
+                  byte[] encoded =
+                      values.encode(Objects.requireNonNull(next, "the result of change")).clone();
+                  return new KeyUpdater.Change<>(
+                      next, present.map(old -> unknownFields.merge(old, encoded)).orElse(encoded));
+                });
+    return meters.writes().observe(begun, updated);
   }
 
-  /** Completes with nothing if the key has changed since {@code found} was read. */
-  private CompletableFuture<Optional<Versioned<V>>> replace(
-      K key, Optional<Versioned<V>> found, Function<? super Optional<V>, ? extends V> change) {
-    V next =
-        Objects.requireNonNull(change.apply(found.map(Versioned::value)), "the result of change");
-    CompletableFuture<Optional<Long>> written =
-        found.isEmpty()
-            ? putIfAbsent(key, next)
-            : timeLeft(key)
-                .exceptionally(KeyUpdater::refuse)
-                .thenComposeAsync(
-                    left -> {
-                      long version = found.get().version();
-                      return KeyUpdater.ttlOf(left)
-                          .map(ttl -> compareAndSet(key, version, next, ttl))
-                          .orElseGet(() -> compareAndSet(key, version, next));
-                    },
-                    CallbackRoutes.of(environment()).extensions());
-    return written.thenApply(version -> version.map(its -> new Versioned<>(next, its)));
+  /** A key for the updater, whose writes bypass the {@link UpdateOrder}. */
+  private final class EncodedKey implements UpdatedKey {
+    private final ConsistentStore<byte[], byte[]> bytes = encoded(Codec.BYTES);
+    private final byte[] key;
+
+    EncodedKey(byte[] key) {
+      this.key = key;
+    }
+
+    @Override
+    public Object identity() {
+      return access.identityOf(key);
+    }
+
+    @Override
+    public CompletableFuture<?> earlierWrites(CallingThread thread) {
+      // The replicas apply the commands of this process in the order of their submission.
+      return unknownFields.submitted();
+    }
+
+    @Override
+    public CompletableFuture<Registration> turn() {
+      return UpdateTurn.await(bytes, key);
+    }
+
+    @Override
+    public CompletableFuture<Optional<Versioned<byte[]>>> read() {
+      return keyType.isOpen() ? bytes.get(key) : keyType.pass(Read.LINEARIZABLE, () -> bytes.get(key));
+    }
+
+    @Override
+    public CompletableFuture<Optional<Duration>> timeLeft() {
+      return bytes.timeLeft(key);
+    }
+
+    @Override
+    public CompletableFuture<Optional<Long>> write(long version, byte[] value, Duration ttl) {
+      KeyCondition.Kind kind = version == 0 ? KeyCondition.Kind.ABSENT : KeyCondition.Kind.VERSION;
+      return access.submit(
+          single(
+              List.of(new KeyCondition(key, kind, version)),
+              new StoreMutation(key, value, ttl.toMillis())),
+          ConsistentStore::versionIfHeld);
+    }
   }
 
   /** Deletes the key; returns the version of the deletion, or empty if the key has no value. */
@@ -747,6 +794,22 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /** Submits a write. With an evolving codec, adds the unknown fields of the values it replaces. */
   <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
+    if (!updates.isIdle()) {
+      List<Object> written =
+          Stream.concat(command.changes().stream(), command.otherwise().stream())
+              .map(change -> access.identityOf(change.key().clone()))
+              .toList();
+      if (updates.delays(written)) {
+        // The arrays of the command may belong to the caller.
+        StoreCommand own = StoreCommand.CODEC.decode(StoreCommand.CODEC.encode(command));
+        return updates.writeLater(written, () -> submitNow(own, answer));
+      }
+    }
+    return submitNow(command, answer);
+  }
+
+  private <T> CompletableFuture<T> submitNow(
+      StoreCommand command, Function<StoreResult, T> answer) {
     return meters
         .writes()
         .observe(
@@ -809,9 +872,11 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   }
 
   private CompletableFuture<Optional<Long>> conditional(KeyCondition condition, StoreMutation change) {
-    return submit(
-        single(List.of(condition), change),
-        result -> result.held() ? Optional.of(result.version()) : Optional.empty());
+    return submit(single(List.of(condition), change), ConsistentStore::versionIfHeld);
+  }
+
+  private static Optional<Long> versionIfHeld(StoreResult result) {
+    return result.held() ? Optional.of(result.version()) : Optional.empty();
   }
 
   private static StoreCommand single(List<KeyCondition> conditions, StoreMutation change) {

@@ -3,17 +3,24 @@ package io.quorate.consensus.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.sharded.ShardedStore;
+import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Reading, changing and writing a key in one call. */
 class UpdateTest {
@@ -44,6 +51,124 @@ class UpdateTest {
 
     assertThat(nodes.price("a", "sold")).isEqualTo(90);
     assertThat(nodes.await(nodes.files("a").get("log")).orElseThrow().value()).hasSize(90);
+  }
+
+  @Test
+  void an_update_has_its_place_among_the_writes_of_its_thread() {
+    for (ConsistentStore<String, Long> prices :
+        List.of(nodes.prices(nodes.follower()), nodes.remotePrices("web"))) {
+      CompletableFuture<?> put = prices.put("mug", 100L);
+      CompletableFuture<Versioned<Long>> first = prices.update("mug", old -> old.orElse(0L) + 1);
+      CompletableFuture<?> replaced = prices.transaction().put("mug", 200L).commit();
+      CompletableFuture<Versioned<Long>> second = prices.update("mug", old -> old.orElse(0L) + 1);
+      nodes.await(CompletableFuture.allOf(put, first, replaced, second, prices.delete("mug")));
+
+      assertThat(first.join().value()).isEqualTo(101);
+      assertThat(second.join().value()).isEqualTo(201);
+      assertThat(nodes.await(prices.get("mug"))).isEmpty();
+    }
+  }
+
+  @Test
+  void an_update_of_a_sharded_key_has_its_place_too() {
+    ShardedStore<String, byte[]> files = nodes.files("b");
+    CompletableFuture<?> deleted = files.delete("log");
+    CompletableFuture<?> put = files.put("log", new byte[10]);
+    CompletableFuture<Versioned<byte[]>> updated = files.update("log", UpdateTest::longer);
+    nodes.await(CompletableFuture.allOf(deleted, put, updated, files.delete("log")));
+
+    assertThat(updated.join().value()).hasSize(11);
+    assertThat(nodes.await(files.get("log"))).isEmpty();
+  }
+
+  private static byte[] longer(Optional<byte[]> old) {
+    return new byte[old.map(bytes -> bytes.length).orElse(0) + 1];
+  }
+
+  @Test
+  void a_write_of_another_key_does_not_wait_for_an_update() {
+    ConsistentStore<String, Long> prices = nodes.prices(nodes.follower());
+    nodes.await(prices.put("mug", 1L));
+    CompletableFuture<Versioned<Long>> updated = prices.update("mug", old -> 2L);
+
+    assertThat(nodes.await(prices.put("cup", 1L))).isLessThan(nodes.await(updated).version());
+  }
+
+  private void separateZones(int roundTripMillis) {
+    List<String> names = List.of("a", "b", "c");
+    names.forEach(name -> nodes.zone(name, name));
+    for (int i = 0; i < names.size(); i++) {
+      nodes
+          .simulation
+          .network()
+          .roundTrip(names.get(i), names.get((i + 1) % 3), Duration.ofMillis(roundTripMillis));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void contended_updates_of_distant_followers_end_within_two_seconds(boolean isSharded) {
+    separateZones(20);
+    List<CompletableFuture<?>> updates = new ArrayList<>();
+    for (int i = 0; i < 900; i++) {
+      String node = List.of("a", "b", "c").get(i % 3);
+      updates.add(
+          isSharded
+              ? nodes.files(node).update("log", UpdateTest::longer)
+              : nodes.prices(node).update("sold", old -> old.orElse(0L) + 1));
+      nodes.simulation.run(Duration.ofMillis(5));
+      assertThat(i < 400 || updates.get(i - 400).isDone()).as("update %d", i - 400).isTrue();
+    }
+    updates.forEach(nodes::await);
+
+    assertThat(
+            isSharded
+                ? nodes.await(nodes.files("a").get("log")).orElseThrow().value().length
+                : nodes.price("a", "sold"))
+        .isEqualTo(900);
+  }
+
+  @Test
+  void the_version_of_a_combined_update_replaces_no_later_value() {
+    ConsistentStore<String, Long> prices = nodes.prices("a");
+    List<CompletableFuture<Versioned<Long>>> updates =
+        IntStream.range(0, 10)
+            .mapToObj(i -> prices.update("sold", old -> old.orElse(0L) + 1))
+            .toList();
+    List<Versioned<Long>> results = updates.stream().map(nodes::await).toList();
+
+    assertThat(results).map(Versioned::value).isEqualTo(LongStream.range(1, 11).boxed().toList());
+    assertThat(results.stream().map(Versioned::version).distinct()).hasSizeLessThan(10);
+    for (Versioned<Long> earlier : results.subList(0, 9)) {
+      assertThat(nodes.await(prices.compareAndSet("sold", earlier.version(), 0L))).isEmpty();
+    }
+    assertThat(nodes.await(prices.get("sold"))).contains(results.getLast());
+  }
+
+  @Test
+  void a_value_that_is_too_large_fails_only_its_own_update() {
+    ShardedStore<String, byte[]> files = nodes.files("a");
+    CompletableFuture<?> first = files.update("log", UpdateTest::longer);
+    CompletableFuture<?> huge = files.update("log", old -> new byte[4 << 20]);
+    CompletableFuture<Versioned<byte[]>> last = files.update("log", UpdateTest::longer);
+
+    assertThat(nodes.succeeds(first)).isTrue();
+    assertThatThrownBy(() -> nodes.await(huge)).hasCauseInstanceOf(IllegalArgumentException.class);
+    assertThat(nodes.await(last).value()).hasSize(2);
+  }
+
+  @Test
+  void equal_conditional_writes_of_a_sharded_key_do_not_wait_for_each_other() {
+    separateZones(20);
+    List<CompletableFuture<Optional<Long>>> calls =
+        IntStream.range(0, 200)
+            .mapToObj(i -> nodes.files("b").putIfAbsent("day", new byte[i]))
+            .toList();
+    nodes.pass(1);
+
+    assertThat(calls).allMatch(CompletableFuture::isDone);
+    assertThat(calls.getFirst().join()).isPresent();
+    assertThat(calls.subList(1, 200)).allMatch(call -> call.join().isEmpty());
   }
 
   @Test

@@ -171,7 +171,7 @@ class WriteOrderTest {
 
   @Test
   void conditional_writes_to_a_sharded_key_wait_beyond_the_timeout_while_their_line_advances() {
-    List<CompletableFuture<?>> writes = writeOneKeyOverSlowLinks(100);
+    List<CompletableFuture<?>> writes = writeOneKeyOverSlowLinks(150);
     long startNanos = nodes.simulation.nowNanos();
 
     assertThat(writes).allMatch(nodes::succeeds);
@@ -181,10 +181,10 @@ class WriteOrderTest {
 
   @Test
   void a_write_to_a_sharded_key_is_refused_after_a_minute_in_line() {
-    List<CompletableFuture<?>> writes = writeOneKeyOverSlowLinks(1_000);
+    List<CompletableFuture<?>> writes = writeOneKeyOverSlowLinks(1_500);
     nodes.pass(62);
 
-    assertThat(writes.get(999))
+    assertThat(writes.get(1_499))
         .failsWithin(Duration.ZERO)
         .withThrowableThat()
         .withCauseInstanceOf(RefusedException.class)
@@ -204,7 +204,7 @@ class WriteOrderTest {
         .roundTrip("b", "c", trip);
     List<CompletableFuture<?>> writes = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      writes.add(files.putIfAbsent("log", new byte[2]));
+      writes.add(i % 2 == 0 ? files.delete("log") : files.putIfAbsent("log", new byte[2]));
     }
     return writes;
   }

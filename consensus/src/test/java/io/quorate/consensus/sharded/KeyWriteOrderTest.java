@@ -3,6 +3,7 @@ package io.quorate.consensus.sharded;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.store.Transaction.Outcome;
+import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
@@ -53,7 +54,10 @@ class KeyWriteOrderTest {
   @Test
   void a_busy_key_delays_no_write_of_another_key() throws Exception {
     CompletableFuture<Outcome> firstResult = new CompletableFuture<>();
-    caller.submit(() -> order.run(key(1), KeyExpectation.ANYTHING, sent(firstResult))).get();
+    caller
+        .submit(() ->
+            order.run(CallingThread.current(), key(1), KeyExpectation.ANYTHING, sent(firstResult)))
+        .get();
     CompletableFuture<Void> sending = new CompletableFuture<>();
     CompletableFuture<Outcome> release = new CompletableFuture<>();
     caller.execute(() ->
@@ -79,22 +83,22 @@ class KeyWriteOrderTest {
   }
 
   @Test
-  void a_deletion_delays_the_next_write_even_while_earlier_writes_end_on_other_threads() {
+  void a_condition_delays_other_writes_even_while_earlier_writes_end_on_other_threads() {
     ConcurrentLinkedQueue<Integer> events = new ConcurrentLinkedQueue<>();
     List<Integer> expected = new ArrayList<>();
     for (int number = 0; number < 6_000; number += 2) {
       int start = number;
-      CompletableFuture<Outcome> deletion =
+      CompletableFuture<Outcome> conditional =
           write(
               1,
-              KeyExpectation.PRESENT,
+              number % 4 == 0 ? KeyExpectation.PRESENT : KeyExpectation.ABSENT,
               () -> {
                 events.add(start);
                 return answerSoon().whenComplete((outcome, failure) -> events.add(start + 1));
               });
       expected.addAll(List.of(start, start + 1));
       // The line empties again and again, often just as the next write arrives.
-      while (number % 6 == 0 && events.size() < expected.size() && !deletion.isDone()) {
+      while (number % 6 == 0 && events.size() < expected.size() && !conditional.isDone()) {
         Thread.yield();
       }
     }
@@ -108,7 +112,7 @@ class KeyWriteOrderTest {
     byte[] reused = key(1);
     CompletableFuture<Outcome> firstResult = new CompletableFuture<>();
     CompletableFuture<Outcome> first =
-        order.run(reused, KeyExpectation.ANYTHING, sent(firstResult));
+        order.run(CallingThread.current(), reused, KeyExpectation.ANYTHING, sent(firstResult));
     reused[0] = 2;
     firstResult.complete(HELD);
     reused[0] = 1;
@@ -130,7 +134,7 @@ class KeyWriteOrderTest {
 
   private CompletableFuture<Outcome> write(
       int key, KeyExpectation expected, Supplier<CompletableFuture<Outcome>> commit) {
-    return order.run(key(key), expected, sender -> sender.send(commit));
+    return order.run(CallingThread.current(), key(key), expected, sender -> sender.send(commit));
   }
 
   /** Sends one attempt that succeeds at once, and ends the write with {@code result}. */

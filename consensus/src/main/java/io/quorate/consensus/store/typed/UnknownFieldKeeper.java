@@ -108,6 +108,11 @@ public final class UnknownFieldKeeper {
         .thenCompose(reply -> reply);
   }
 
+  /** Completes once all writes that were passed to {@link #inOrder} have been submitted. */
+  public CompletableFuture<Void> submitted() {
+    return submitted.get().copy();
+  }
+
   /**
    * Returns {@code next} with the unknown fields of {@code former}.
    *
