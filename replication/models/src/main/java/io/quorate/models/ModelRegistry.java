@@ -747,7 +747,9 @@ public final class ModelRegistry<I, O> implements Lifecycle {
       FutureCombinators.pipe(replica.outcomes.close().thenCompose(_ -> closeParts()), stopped);
       FutureCombinators.pipe(
           ownNode
-              .map(node -> stopped.whenCompleteAsync((done, failure) -> node.close()))
+              .map(node ->
+                  stopped.whenCompleteAsync(
+                      (done, failure) -> node.close(), Thread::startVirtualThread))
               .orElse(stopped),
           ended);
     }

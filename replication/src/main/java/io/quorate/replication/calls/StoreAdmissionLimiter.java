@@ -3,6 +3,9 @@ package io.quorate.replication.calls;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.CallerBackpressure;
 import io.quorate.core.transport.tcp.NettyThreads;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -60,7 +63,16 @@ public final class StoreAdmissionLimiter {
   private final AtomicInteger load = new AtomicInteger();
 
   private final long maxBytes = Runtime.getRuntime().maxMemory() / SHARE_OF_HEAP;
-  private final AtomicInteger waiting = new AtomicInteger();
+
+  /**
+   * The callers that wait, each with the signal that it has become the first. Only the first one
+   * polls, so a waiter costs nothing until then. Guarded by itself.
+   */
+  private final SequencedSet<CountDownLatch> waiters = new LinkedHashSet<>();
+
+  private volatile boolean hasWaiters;
+
+  /** Wakes the first waiter. */
   private final Semaphore turn = new Semaphore(0);
 
   /** The current limit for {@link #load}. */
@@ -86,7 +98,13 @@ public final class StoreAdmissionLimiter {
     WITHIN_LIMIT,
     /** Admitted because its caller cannot wait, or has waited in vain. */
     BEYOND_LIMIT,
-    REFUSED
+    REFUSED,
+    /** Refused because its time-out has passed while its caller waited. */
+    TIMED_OUT;
+
+    public boolean isRefused() {
+      return this == REFUSED || this == TIMED_OUT;
+    }
   }
 
   /**
@@ -123,7 +141,11 @@ public final class StoreAdmissionLimiter {
       return Entry.REFUSED;
     }
     if (mayWait && isFull(itsBytes) && !timeStands && !isOnEventLoop()) {
-      awaitTurn(timeoutNanos, itsBytes);
+      long startNanos = environment.clock().monotonicNanos();
+      long waitedNanos = awaitTurn(startNanos, Math.min(timeoutNanos, MAX_WAIT_NANOS), itsBytes);
+      if (waitedNanos >= timeoutNanos) {
+        return Entry.TIMED_OUT;
+      }
     }
     Entry entry = isFull(itsBytes) ? Entry.BEYOND_LIMIT : Entry.WITHIN_LIMIT;
     if (count(1, itsBytes) <= most) {
@@ -159,34 +181,53 @@ public final class StoreAdmissionLimiter {
     return load.get() >= window() || itsBytes > 0 && bytes.get() > maxBytes;
   }
 
-  private void awaitTurn(long timeoutNanos, long itsBytes) {
-    long startNanos = environment.clock().monotonicNanos();
-    long heardNanos = startNanos;
-    long heard = answered;
-    waiting.incrementAndGet();
+  /** Waits in line for room, for up to {@code mostNanos}. Returns the time since the start. */
+  private long awaitTurn(long startNanos, long mostNanos, long itsBytes) {
+    CountDownLatch isFirst = new CountDownLatch(1);
+    changeWaiters(() -> waiters.add(isFirst));
     try {
-      while (isFull(itsBytes)) {
-        long beforeNanos = environment.clock().monotonicNanos();
-        if (beforeNanos - startNanos > Math.min(timeoutNanos, MAX_WAIT_NANOS)) {
-          return;
-        }
-        if (answered != heard) {
-          heard = answered;
-          heardNanos = beforeNanos;
-        } else if (beforeNanos - heardNanos > STALLED_NANOS) {
-          stalled = true;
-        }
-        boolean isTurn = turn.tryAcquire(SLICE_MILLIS, TimeUnit.MILLISECONDS);
-        if (!isTurn && environment.clock().monotonicNanos() == beforeNanos) {
-          // Simulated time advances only after this thread has returned.
-          timeStands = true;
-          return;
-        }
+      if (!isFirst.await(mostNanos, TimeUnit.NANOSECONDS)) {
+        return mostNanos;
       }
+      pollForRoom(startNanos + mostNanos, itsBytes);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
-      waiting.decrementAndGet();
+      changeWaiters(() -> waiters.remove(isFirst));
+    }
+    return environment.clock().monotonicNanos() - startNanos;
+  }
+
+  private void changeWaiters(Runnable change) {
+    synchronized (waiters) {
+      change.run();
+      hasWaiters = !waiters.isEmpty();
+      if (hasWaiters) {
+        waiters.getFirst().countDown();
+      }
+    }
+  }
+
+  private void pollForRoom(long endNanos, long itsBytes) throws InterruptedException {
+    long heardNanos = environment.clock().monotonicNanos();
+    long heard = answered;
+    while (isFull(itsBytes)) {
+      long beforeNanos = environment.clock().monotonicNanos();
+      if (beforeNanos - endNanos > 0) {
+        return;
+      }
+      if (answered != heard) {
+        heard = answered;
+        heardNanos = beforeNanos;
+      } else if (beforeNanos - heardNanos > STALLED_NANOS) {
+        stalled = true;
+      }
+      boolean isTurn = turn.tryAcquire(SLICE_MILLIS, TimeUnit.MILLISECONDS);
+      if (!isTurn && environment.clock().monotonicNanos() == beforeNanos) {
+        // Simulated time advances only after this thread has returned.
+        timeStands = true;
+        return;
+      }
     }
   }
 
@@ -210,7 +251,7 @@ public final class StoreAdmissionLimiter {
         measure(environment.clock().monotonicNanos());
       }
     }
-    if (waiting.get() > 0 && !isFull(itsBytes) && turn.availablePermits() < waiting.get()) {
+    if (hasWaiters && !isFull(itsBytes) && turn.availablePermits() == 0) {
       turn.release();
     }
   }
@@ -236,7 +277,10 @@ public final class StoreAdmissionLimiter {
   }
 
   /** The reason why {@link #enter} has refused. */
-  public String refusal() {
+  public String refusal(Entry entry) {
+    if (entry == Entry.TIMED_OUT) {
+      return "the store had no room for this operation within its time-out";
+    }
     return most
         + " operations"
         + (mayWait && !isOnEventLoop()

@@ -95,8 +95,9 @@ public final class StoreCallRunner {
   /** As {@link #begin(Duration, Work)}, for an operation that holds {@code bytes} of memory. */
   public <T> CompletableFuture<T> begin(Duration timeout, long bytes, Work<T> work) {
     long timeoutNanos = nanosOf(timeout);
-    if (admission.enter(timeoutNanos, bytes) == StoreAdmissionLimiter.Entry.REFUSED) {
-      return CompletableFuture.failedFuture(new RefusedException(admission.refusal()));
+    StoreAdmissionLimiter.Entry entry = admission.enter(timeoutNanos, bytes);
+    if (entry.isRefused()) {
+      return CompletableFuture.failedFuture(new RefusedException(admission.refusal(entry)));
     }
     Result<T> result = new Result<>();
     CompletableFuture<T> reply = ReplyFuture.of(environment, result);

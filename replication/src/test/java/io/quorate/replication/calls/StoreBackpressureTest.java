@@ -52,7 +52,7 @@ class StoreBackpressureTest {
     }
 
     void put() {
-      if (admission.enter(TIMEOUT.toNanos(), 100) != StoreAdmissionLimiter.Entry.REFUSED) {
+      if (!admission.enter(TIMEOUT.toNanos(), 100).isRefused()) {
         admittedAtNanos.add(nowNanos);
       }
     }

@@ -3,6 +3,7 @@ package io.quorate.spring;
 import io.quorate.resilience.balance.HealthChecker;
 import io.quorate.resilience.balance.LoadBalancer;
 import io.quorate.resilience.balance.Replica;
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -95,9 +96,20 @@ public final class QuorateBalancers implements AutoCloseable {
         relative ? path + (path.endsWith("/") ? "" : "/") + healthPath : healthPath);
   }
 
+  /** Blocks a virtual thread, since {@code sendAsync} would wait for the common pool. */
   private static CompletableFuture<Boolean> isWell(HttpClient client, URI url) {
-    return client
-        .sendAsync(HttpRequest.newBuilder(url).build(), BodyHandlers.discarding())
-        .thenApply(answer -> answer.statusCode() / 100 == 2);
+    HttpRequest request = HttpRequest.newBuilder(url).build();
+    CompletableFuture<Boolean> well = new CompletableFuture<>();
+    Thread check =
+        Thread.startVirtualThread(() -> {
+          try {
+            well.complete(client.send(request, BodyHandlers.discarding()).statusCode() / 100 == 2);
+          } catch (IOException | InterruptedException | RuntimeException e) {
+            well.completeExceptionally(e);
+          }
+        });
+    // The checker cancels a check that takes too long.
+    well.whenComplete((answer, failure) -> check.interrupt());
+    return well;
   }
 }

@@ -47,8 +47,11 @@ final class TableScan {
   /** Limit for the time without an answer, during which a server can restart. */
   private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(2);
 
+  /** Visitors may block, which must stop neither the driver nor the common pool. */
+  private static final Executor WORKERS = Thread::startVirtualThread;
+
   private static final Executor IN_A_SECOND =
-      CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS);
+      CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, WORKERS);
 
   /**
    * Reads a row and returns the call of the visitor; empty if the row does not count. An exception
@@ -124,12 +127,14 @@ final class TableScan {
       samples
           .get()
           .page(part.range().getStart(), part.range().getEnd(), FIRST_ROWS, null)
-          .whenCompleteAsync((page, failure) -> {
-            if (failure == null) {
-              fit(page.currentPage());
-            }
-            nextPage(part, null, result); // the next read repeats the failure and handles it
-          });
+          .whenCompleteAsync(
+              (page, failure) -> {
+                if (failure == null) {
+                  fit(page.currentPage());
+                }
+                nextPage(part, null, result); // the next read repeats the failure and handles it
+              },
+              WORKERS);
     }
   }
 
@@ -154,29 +159,32 @@ final class TableScan {
     }
     pages
         .page(part.range().getStart(), part.range().getEnd(), rows, state)
-        .whenCompleteAsync((page, failure) -> {
-          Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-          if (cause == null) {
-            answeredNanos = System.nanoTime();
-            isWaiting = false;
-            take(part, page, result);
-          } else if (cause instanceof ReadFailureException && part.cuts() < MOST_CUTS) {
-            divideRest(part);
-            nextPart(result);
-          } else if (cause instanceof FrameTooLongException && rows > 1) {
-            // These rows are larger than the previous ones.
-            rows = Math.max(1, rows / PIECES);
-            nextPage(part, state, result);
-          } else if (isPassing(cause) && System.nanoTime() - answeredNanos < TIMEOUT_NANOS) {
-            if (!isWaiting) {
-              log.warn("scan of a table waits for the server", cause);
-            }
-            isWaiting = true;
-            IN_A_SECOND.execute(() -> nextPage(part, state, result));
-          } else {
-            result.completeExceptionally(DriverFailureTranslator.of(cause, false));
-          }
-        });
+        .whenCompleteAsync(
+            (page, failure) -> {
+              Throwable cause =
+                  failure instanceof CompletionException ? failure.getCause() : failure;
+              if (cause == null) {
+                answeredNanos = System.nanoTime();
+                isWaiting = false;
+                take(part, page, result);
+              } else if (cause instanceof ReadFailureException && part.cuts() < MOST_CUTS) {
+                divideRest(part);
+                nextPart(result);
+              } else if (cause instanceof FrameTooLongException && rows > 1) {
+                // These rows are larger than the previous ones.
+                rows = Math.max(1, rows / PIECES);
+                nextPage(part, state, result);
+              } else if (isPassing(cause) && System.nanoTime() - answeredNanos < TIMEOUT_NANOS) {
+                if (!isWaiting) {
+                  log.warn("scan of a table waits for the server", cause);
+                }
+                isWaiting = true;
+                IN_A_SECOND.execute(() -> nextPage(part, state, result));
+              } else {
+                result.completeExceptionally(DriverFailureTranslator.of(cause, false));
+              }
+            },
+            WORKERS);
   }
 
   private void divideRest(Part part) {

@@ -74,8 +74,8 @@ final class QuorumSubmissionQueue {
     }
     StoreAdmissionLimiter.Entry entry =
         laneOf(kind, level).enter(timeoutNanos, value == null ? 0 : value.length);
-    if (entry == StoreAdmissionLimiter.Entry.REFUSED) {
-      result.completeExceptionally(new RefusedException(admission.refusal()));
+    if (entry.isRefused()) {
+      result.completeExceptionally(new RefusedException(admission.refusal(entry)));
       return result;
     }
     submitted.add(

@@ -86,8 +86,10 @@ public final class BalancedHttpClient extends HttpClient {
                   HttpRequest.newBuilder(request, (name, value) -> true)
                       .uri(HttpCallRules.at(replica, request.uri()))
                       .build();
-              CompletableFuture<HttpResponse<T>> sent = client.sendAsync(moved, handler, pushes);
-              attempt.onCancel(() -> sent.cancel(true));
+              HttpSender sender =
+                  new HttpSender(client, moved, abort -> attempt.onCancel(abort::run));
+              CompletableFuture<HttpResponse<T>> sent =
+                  pushes == null ? sender.send(handler) : sender.sendWithPushes(handler, pushes);
               CompletableFuture<HttpResponse<T>> judged = new CompletableFuture<>();
               sent.thenAccept(
                       response -> {

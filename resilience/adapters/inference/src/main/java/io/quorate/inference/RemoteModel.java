@@ -305,11 +305,7 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
   private <V> CompletableFuture<V> send(
       HttpRequest.Builder request, long nanos, Reading<V> reading) {
     CompletableFuture<V> answer = new CompletableFuture<>();
-    CompletableFuture<HttpResponse<byte[]>> sent =
-        options
-            .client()
-            .sendAsync(
-                request.build(), head -> new BoundedBodySubscriber(options.maxResponseBytes()));
+    HttpRequest whole = request.build();
     // The client's own time-out would not cover the body of the response.
     Runnable cancelTimer =
         RealTime.timer()
@@ -320,23 +316,28 @@ public final class RemoteModel implements Model<Tensors, Tensors> {
                       new TimeoutException(
                           this + " did not answer within " + nanos / 1_000_000 + " ms"));
                 });
-    sent.whenComplete((response, failure) -> {
-      try {
-        if (failure == null) {
-          answer.complete(reading.read(response));
-        } else {
-          answer.completeExceptionally(
-              withAddress(failure instanceof CompletionException ? failure.getCause() : failure));
-        }
-      } catch (IOException | TimeoutException | RuntimeException | Error e) {
-        answer.completeExceptionally(e);
-      }
-    });
+    // The JDK would complete sendAsync on the common pool, which the application may occupy.
+    Thread sender =
+        Thread.startVirtualThread(() -> {
+          try {
+            answer.complete(
+                reading.read(
+                    options
+                        .client()
+                        .send(
+                            whole, head -> new BoundedBodySubscriber(options.maxResponseBytes()))));
+          } catch (Exception | Error e) {
+            answer.completeExceptionally(withAddress(e));
+          }
+        });
     return new Call<>(
         answer,
         () -> {
           cancelTimer.run();
-          sent.cancel(true);
+          // The sender itself runs the caller's actions, which must not see an interrupt.
+          if (Thread.currentThread() != sender) {
+            sender.interrupt();
+          }
         });
   }
 

@@ -1,0 +1,41 @@
+package io.quorate.clients;
+
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/**
+ * Sends one request without blocking the caller. The JDK completes {@code sendAsync} on the common
+ * pool, which one blocked task of the application can occupy, so a virtual thread calls {@code
+ * send} instead.
+ *
+ * @param onCancel receives the action that aborts the request
+ */
+record HttpSender(HttpClient client, HttpRequest request, Consumer<Runnable> onCancel) {
+  <T> CompletableFuture<HttpResponse<T>> send(HttpResponse.BodyHandler<T> handler) {
+    CompletableFuture<HttpResponse<T>> sent = new CompletableFuture<>();
+    Thread thread =
+        Thread.startVirtualThread(() -> {
+          try {
+            sent.complete(client.send(request, handler));
+          } catch (InterruptedException e) {
+            sent.completeExceptionally(new CancellationException("the attempt was cancelled"));
+          } catch (Throwable e) {
+            sent.completeExceptionally(e);
+          }
+        });
+    onCancel.accept(thread::interrupt);
+    return sent;
+  }
+
+  /** Needs the common pool, since {@code send} accepts no push promises. */
+  <T> CompletableFuture<HttpResponse<T>> sendWithPushes(
+      HttpResponse.BodyHandler<T> handler, HttpResponse.PushPromiseHandler<T> pushes) {
+    CompletableFuture<HttpResponse<T>> sent = client.sendAsync(request, handler, pushes);
+    onCancel.accept(() -> sent.cancel(true));
+    return sent;
+  }
+}
