@@ -58,9 +58,12 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.replication;
   exports io.quorate.core.codec.evolution to
+      io.quorate.cassandra,
       io.quorate.consensus,
       io.quorate.jackson,
-      io.quorate.replication;
+      io.quorate.replication,
+      io.quorate.spring,
+      io.quorate.topics;
   exports io.quorate.core.flow to
       io.quorate.consensus,
       io.quorate.replication,

@@ -7,6 +7,7 @@ import io.quorate.consensus.store.typed.UnknownFieldKeeper;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -31,8 +32,8 @@ final class StoreCodecs<K, V> {
   StoreCodecs(Environment environment, Codec<K> keys, Codec<V> values, int maxCommandBytes) {
     this.environment = environment;
     this.keys = Objects.requireNonNull(keys, "keys");
-    this.values = Objects.requireNonNull(values, "values");
-    this.unknownFields = UnknownFieldKeeper.of(values);
+    this.values = EvolvingCodec.forValues(Objects.requireNonNull(values, "values"));
+    this.unknownFields = UnknownFieldKeeper.of(this.values);
     this.decoding = ResultDecodingMode.of(keys, values);
     // A deletion contains the key three times.
     this.maxKeyBytes = (maxCommandBytes - COMMAND_BYTES) / 3;

@@ -56,6 +56,7 @@ import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.StoreCallMeter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -126,8 +127,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     this.updates = UpdateOrder.of(access.environment());
     this.kept = kept;
     this.keys = keys;
-    this.values = values;
-    this.unknownFields = UnknownFieldKeeper.of(values);
+    this.values = EvolvingCodec.forValues(values);
+    this.unknownFields = UnknownFieldKeeper.of(this.values);
   }
 
   /**

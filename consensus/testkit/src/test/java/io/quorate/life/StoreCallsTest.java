@@ -61,6 +61,11 @@ class StoreCallsTest {
     }
 
     @Override
+    public EvolvingCodec<String> withAllFields() {
+      return this;
+    }
+
+    @Override
     public byte[] keepUnknownFields(byte[] former, byte[] next) {
       return next;
     }

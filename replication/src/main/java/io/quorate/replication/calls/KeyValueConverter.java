@@ -2,6 +2,7 @@ package io.quorate.replication.calls;
 
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.local.store.Cell;
 import io.quorate.replication.local.store.Key;
@@ -32,7 +33,7 @@ public final class KeyValueConverter<K, V> {
    */
   public KeyValueConverter(Codec<K> keys, Codec<V> values, int maxValueBytes, int maxFrameBytes) {
     this.keys = required("keys", keys);
-    this.values = required("values", values);
+    this.values = EvolvingCodec.forValues(required("values", values));
     this.maxValueBytes = maxValueBytes;
     this.maxFrameBytes = maxFrameBytes;
   }

@@ -3,6 +3,7 @@ package io.quorate.replication.crdt;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import java.util.Collections;
@@ -63,6 +64,7 @@ public record LwwMap<K extends Comparable<? super K>, V>(SortedMap<K, Versioned<
   /** A codec, given those for keys and values: the entries in order. */
   public static <K extends Comparable<? super K>, V> Codec<LwwMap<K, V>> codec(
       Codec<K> keys, Codec<V> values) {
+    Codec<V> stored = EvolvingCodec.forValues(values);
     return new Codec<>() {
       @Override
       public void write(ByteWriter out, LwwMap<K, V> map) {
@@ -72,7 +74,7 @@ public record LwwMap<K extends Comparable<? super K>, V>(SortedMap<K, Versioned<
               out.block(keys.encode(key));
               Tag.CODEC.write(out, write.tag());
               out.bool(write.value().isPresent());
-              write.value().ifPresent(value -> out.block(values.encode(value)));
+              write.value().ifPresent(value -> out.block(stored.encode(value)));
             });
       }
 
@@ -84,7 +86,7 @@ public record LwwMap<K extends Comparable<? super K>, V>(SortedMap<K, Versioned<
           K key = keys.decode(in.block());
           Tag tag = Tag.CODEC.read(in);
           Optional<V> value =
-              in.bool() ? Optional.of(values.decode(in.block())) : Optional.empty();
+              in.bool() ? Optional.of(stored.decode(in.block())) : Optional.empty();
           if (entries.put(key, new Versioned<>(value, tag)) != null) {
             throw in.malformed("a key twice");
           }

@@ -3,6 +3,7 @@ package io.quorate.replication.crdt;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
@@ -75,6 +76,7 @@ public record MvRegister<V>(SortedMap<Dot, V> values, VersionVector context) {
 
   /** A codec, given one for values: the context, then each dot with its value, in order. */
   public static <V> Codec<MvRegister<V>> codec(Codec<V> values) {
+    Codec<V> stored = EvolvingCodec.forValues(values);
     return new Codec<>() {
       @Override
       public void write(ByteWriter out, MvRegister<V> register) {
@@ -83,7 +85,7 @@ public record MvRegister<V>(SortedMap<Dot, V> values, VersionVector context) {
         register.values.forEach(
             (dot, value) -> {
               dot.write(out);
-              out.block(values.encode(value));
+              out.block(stored.encode(value));
             });
       }
 
@@ -94,7 +96,7 @@ public record MvRegister<V>(SortedMap<Dot, V> values, VersionVector context) {
         SortedMap<Dot, V> siblings = new TreeMap<>();
         for (int i = 0; i < size; i++) {
           Dot dot = Dot.read(in);
-          if (siblings.put(dot, values.decode(in.block())) != null || !context.contains(dot)) {
+          if (siblings.put(dot, stored.decode(in.block())) != null || !context.contains(dot)) {
             throw in.malformed("a dot twice or outside the context");
           }
         }

@@ -9,6 +9,7 @@ import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.keys.KeyActionHandler;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.Arrays;
@@ -29,7 +30,7 @@ public final class StoreOperations<K, V> extends KeyActionHandler<K, V> {
     super(keys, values);
     this.access = access;
     this.keys = keys;
-    this.values = values;
+    this.values = EvolvingCodec.forValues(values);
   }
 
   @Override

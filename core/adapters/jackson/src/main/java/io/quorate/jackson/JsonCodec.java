@@ -38,8 +38,12 @@ import tools.jackson.databind.module.SimpleModule;
  * <p>Fields, map entries and the elements of sets are sorted, and absent fields are omitted, so
  * that equal values have equal bytes. A field that is declared as a linked set or map, or has a
  * comparator, is refused if that would change its order. Missing fields get their type's default.
- * Unknown fields are ignored, unless they look like the former name of a missing primitive field. A
+ * Unknown fields are ignored, unless they look like the former name of a missing field. A
  * conditional write to a strong store keeps them.
+ *
+ * <p>As the value of a store or a typed topic, an object also has its null fields, and is refused
+ * if it lacks any field and has an unknown one. Elsewhere, this applies only to a missing number or
+ * boolean.
  *
  * <p>Each value is read back when it is written. A value that would change is refused with an
  * {@link IllegalArgumentException} that names the type and the field.
@@ -58,8 +62,19 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
   /** Reports unknown fields even for a class that ignores them. */
   private final ObjectReader inspector;
 
-  private JsonCodec(Type type, Consumer<JsonMapper.Builder> settings) {
-    JsonMapper.Builder builder = builder();
+  private final Type type;
+  private final Consumer<JsonMapper.Builder> settings;
+  private final boolean hasAllFields;
+
+  /** Null until a component has asked for it. Guarded by this. */
+  private JsonCodec<T> withAllFields;
+
+  private JsonCodec(Type type, Consumer<JsonMapper.Builder> settings, boolean hasAllFields) {
+    this.type = type;
+    this.settings = settings;
+    this.hasAllFields = hasAllFields;
+    JsonMapper.Builder builder =
+        builder(hasAllFields ? JsonInclude.Include.ALWAYS : JsonInclude.Include.NON_ABSENT);
     settings.accept(builder);
     builder.addModule(new SimpleModule("quorate-bean-fields").setSerializerModifier(beans));
     this.mapper = builder.addHandler(new UnknownFieldCheck.Collector()).build();
@@ -96,15 +111,15 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
       throw new IllegalArgumentException(
           type.getName() + " is generic: pass a TypeReference with its type arguments");
     }
-    return new JsonCodec<>(type, settings);
+    return new JsonCodec<>(type, settings, false);
   }
 
   /** Returns a codec for a generic type with further settings, the same on all nodes. */
   public static <T> Codec<T> of(TypeReference<T> type, Consumer<JsonMapper.Builder> settings) {
-    return new JsonCodec<>(type.getType(), settings);
+    return new JsonCodec<>(type.getType(), settings, false);
   }
 
-  private static JsonMapper.Builder builder() {
+  private static JsonMapper.Builder builder(JsonInclude.Include fields) {
     // Jackson writes longer texts than it reads by default. Stores limit the size of values.
     StreamReadConstraints lengths =
         StreamReadConstraints.builder()
@@ -120,8 +135,8 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
         .enable(SerializationFeature.FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY)
         // The JDK's text for some doubles differs between its versions.
         .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
-        .changeDefaultPropertyInclusion(all ->
-            JsonInclude.Value.construct(JsonInclude.Include.NON_ABSENT, JsonInclude.Include.ALWAYS))
+        .changeDefaultPropertyInclusion(
+            all -> JsonInclude.Value.construct(fields, JsonInclude.Include.ALWAYS))
         .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
         .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
         .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
@@ -191,7 +206,7 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
       unknown.check(mapper, json, warned);
       if (!unknown.allNames.isEmpty()) {
         new StoredJson(typeName, unknown.allNames)
-            .requireNoRenaming(StoredJson.parse(mapper, json), knownPart(value));
+            .requireNoRenaming(StoredJson.parse(mapper, json), knownPart(value), hasAllFields);
       }
     } catch (JacksonException e) {
       MalformedException malformed =
@@ -207,6 +222,15 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
 
   private JsonNode knownPart(T value) {
     return StoredJson.parse(mapper, writer.writeValueAsBytes(value));
+  }
+
+  /** For the stores of this library. */
+  @Override
+  public synchronized EvolvingCodec<T> withAllFields() {
+    if (withAllFields == null) {
+      withAllFields = hasAllFields ? this : new JsonCodec<>(type, settings, true);
+    }
+    return withAllFields;
   }
 
   /** For the stores of this library. */

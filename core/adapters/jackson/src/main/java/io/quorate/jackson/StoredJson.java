@@ -7,12 +7,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.JsonNodeType;
 import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.util.RawValue;
 
@@ -59,20 +61,29 @@ record StoredJson(String type, Set<String> unknownNames) {
     }
   }
 
-  /** Refuses an object that lacks a number or a boolean, and has an unknown field of that kind. */
-  void requireNoRenaming(JsonNode stored, JsonNode known) {
+  /**
+   * Refuses an object that lacks a field, and has an unknown one.
+   *
+   * @param hasAllFields false if writers omit null fields. Then only a missing number or boolean
+   *     counts, beside an unknown field of that kind
+   */
+  void requireNoRenaming(JsonNode stored, JsonNode known, boolean hasAllFields) {
     if (stored.isArray() && known.isArray()) {
       for (int i = 0; i < stored.size(); i++) {
         JsonNode element = stored.get(i);
-        counterpart(element, i, known).ifPresent(its -> requireNoRenaming(element, its));
+        counterpart(element, i, known)
+            .ifPresent(its -> requireNoRenaming(element, its, hasAllFields));
       }
       return;
     }
     for (Map.Entry<String, JsonNode> field : known.properties()) {
       if (stored.has(field.getKey())) {
-        requireNoRenaming(stored.get(field.getKey()), field.getValue());
+        requireNoRenaming(stored.get(field.getKey()), field.getValue(), hasAllFields);
+      } else if (hasAllFields) {
+        requireNotRenamed(field.getKey(), stored, known, unknown -> !unknown.isNull());
       } else if (isDefault(field.getValue())) {
-        requireNotRenamed(field.getKey(), stored, known);
+        JsonNodeType kind = field.getValue().getNodeType();
+        requireNotRenamed(field.getKey(), stored, known, unknown -> unknown.getNodeType() == kind);
       }
     }
   }
@@ -81,7 +92,8 @@ record StoredJson(String type, Set<String> unknownNames) {
     return !value.isContainer() && List.of("0", "0.0", "false").contains(value.toString());
   }
 
-  private void requireNotRenamed(String missing, JsonNode stored, JsonNode known) {
+  private void requireNotRenamed(
+      String missing, JsonNode stored, JsonNode known, Predicate<JsonNode> mayBeIts) {
     JsonNode read = known.get(missing);
     List<String> others = stored.propertyNames().stream().filter(name -> !known.has(name)).toList();
     // An alias may have supplied the value.
@@ -90,7 +102,7 @@ record StoredJson(String type, Set<String> unknownNames) {
       return;
     }
     for (String name : others) {
-      if (unknownNames.contains(name) && stored.get(name).getNodeType() == read.getNodeType()) {
+      if (unknownNames.contains(name) && mayBeIts.test(stored.get(name))) {
         String quoted = Text.quote(name);
         throw new MalformedException(
             "cannot read "

@@ -3,6 +3,7 @@ package io.quorate.jackson;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.annotation.JsonAlias;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.sharded.ShardOptions;
@@ -119,12 +120,57 @@ class RollingUpdateTest {
   record RenamedUser(String login) {}
 
   @Test
-  void a_renamed_field_of_a_key_is_refused_and_a_newer_optional_one_is_not() {
+  void a_renamed_or_removed_field_of_a_key_is_refused() {
     await(logins(UserOfTenant.class).put(new UserOfTenant("ada", Optional.of("shop")), 1L));
 
     assertThatThrownBy(() -> await(logins(RenamedUser.class).get(new RenamedUser("ada"))))
         .hasMessageContaining("were not written with JsonCodec of");
-    assertThat(await(logins(User.class).get(new User("ada")))).isEmpty();
+    assertThatThrownBy(() -> await(logins(User.class).get(new User("ada"))))
+        .hasMessageContaining("A key cannot lose a field");
+  }
+
+  record Customer(String name, String mail) {}
+
+  record RenamedCustomer(String name, String email) {}
+
+  record AliasedCustomer(String name, @JsonAlias("mail") String email) {}
+
+  record NewCustomer(String name, String mail, String nickname) {}
+
+  private <V> ConsistentStore<String, V> customers(Class<V> values) {
+    return updated.cluster.store("customers", Codec.STRING, JsonCodec.of(values));
+  }
+
+  @Test
+  void a_renamed_text_is_refused_until_it_has_an_alias() {
+    await(customers(Customer.class).put("ada", new Customer("Ada", "ada@example.com")));
+
+    assertThatThrownBy(() -> await(customers(RenamedCustomer.class).get("ada")))
+        .hasMessageContaining("@JsonAlias(\"mail\")");
+    assertThat(await(customers(AliasedCustomer.class).get("ada")).orElseThrow().value().email())
+        .isEqualTo("ada@example.com");
+  }
+
+  @Test
+  void older_code_reads_and_keeps_a_new_field_beside_one_that_is_null() {
+    await(customers(NewCustomer.class).put("ada", new NewCustomer("Ada", null, "Countess")));
+
+    await(customers(Customer.class).update("ada", found -> found.orElseThrow()));
+
+    assertThat(await(customers(NewCustomer.class).get("ada")).orElseThrow().value())
+        .isEqualTo(new NewCustomer("Ada", null, "Countess"));
+  }
+
+  @Test
+  void only_values_have_their_null_fields() {
+    Codec<Customer> codec = JsonCodec.of(Customer.class);
+    Customer ada = new Customer("Ada", null);
+    await(updated.cluster.store("pairs", codec, codec).put(ada, ada));
+
+    var stored = await(updated.cluster.store("pairs", Codec.STRING, Codec.STRING).scanPrefix(""));
+
+    assertThat(stored.items().getFirst().key()).isEqualTo("{\"name\":\"Ada\"}");
+    assertThat(stored.items().getFirst().value()).isEqualTo("{\"mail\":null,\"name\":\"Ada\"}");
   }
 
   @Test

@@ -3,10 +3,15 @@ package io.quorate.spring;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import java.util.Optional;
 
 /** Encodes the values of a compacted topic, in which an empty payload deletes its key. */
 record DeletionCodec<T>(Codec<T> values) implements Codec<Optional<T>> {
+  DeletionCodec {
+    values = EvolvingCodec.forValues(values);
+  }
+
   @Override
   public byte[] encode(Optional<T> value) {
     return value.map(values::encode).orElse(new byte[0]);

@@ -8,6 +8,17 @@ import io.quorate.core.codec.Codec;
  * <p>To detect a changed key type, a store examines a sample of its keys, and follows the majority.
  */
 public interface EvolvingCodec<T> extends Codec<T> {
+  /** The codec with which a component stores values of {@code codec}'s type; never keys. */
+  static <T> Codec<T> forValues(Codec<T> codec) {
+    return codec instanceof EvolvingCodec<T> evolving ? evolving.withAllFields() : codec;
+  }
+
+  /**
+   * Returns a codec that also writes absent fields, and can therefore tell a renamed field from a
+   * new one. Its bytes change with each new field, so it does not suit keys.
+   */
+  EvolvingCodec<T> withAllFields();
+
   /**
    * Returns {@code next} with the unknown fields of {@code former}, which it replaces.
    *
@@ -15,9 +26,6 @@ public interface EvolvingCodec<T> extends Codec<T> {
    */
   byte[] keepUnknownFields(byte[] former, byte[] next);
 
-  /**
-   * Returns whether {@code stored} is a key of an earlier form of this type, which now gives that
-   * key other bytes. The keys of a later form with further optional fields do not count.
-   */
+  /** Returns whether this type writes other bytes for the key {@code stored}. */
   boolean hidesKey(byte[] stored);
 }

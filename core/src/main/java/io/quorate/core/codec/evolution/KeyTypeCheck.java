@@ -33,8 +33,8 @@ public final class KeyTypeCheck {
           "the store has keys that were not written with "
               + keys
               + ", which would not find them. Keep the former key type, or copy the entries to a"
-              + " store with another name. A new field of a key must be null or empty for existing"
-              + " keys");
+              + " store with another name. A key cannot lose a field, and a new one must be null or"
+              + " empty for existing keys");
     }
     return Optional.empty();
   }

@@ -1,6 +1,7 @@
 package io.quorate.core.pubsub;
 
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import io.quorate.core.future.FailureInspector;
 import java.util.Objects;
 import java.util.Optional;
@@ -39,7 +40,7 @@ public final class TypedTopic<T> {
   private TypedTopic(MessageBus bus, String name, Codec<T> codec) {
     this.bus = Objects.requireNonNull(bus, "bus");
     this.name = TopicPattern.requireTopic(name);
-    this.codec = Objects.requireNonNull(codec, "codec");
+    this.codec = EvolvingCodec.forValues(Objects.requireNonNull(codec, "codec"));
   }
 
   /**

@@ -16,6 +16,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.quorum.Consistency;
@@ -99,7 +100,7 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
     this.session = Objects.requireNonNull(session, "session");
     this.limiter = SessionRequestLimiter.of(session);
     this.keys = Objects.requireNonNull(keys, "keys");
-    this.values = Objects.requireNonNull(values, "values");
+    this.values = EvolvingCodec.forValues(Objects.requireNonNull(values, "values"));
     Objects.requireNonNull(writer, "writer");
     // First, because the server's answer then names a wrong primary key.
     String inserting = "INSERT INTO " + table + " (key, cell) VALUES (?, ?) USING TIMESTAMP ?";
