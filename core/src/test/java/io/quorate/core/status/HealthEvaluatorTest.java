@@ -71,6 +71,7 @@ class HealthEvaluatorTest {
                     new ComponentDetail.Cluster(
                         standing,
                         List.of(),
+                        false,
                         opened,
                         awaited,
                         List.of(),
