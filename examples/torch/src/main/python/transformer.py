@@ -12,23 +12,32 @@ CONTEXT = 32
 WIDTH = 64
 
 
+class Layer(nn.Module):
+    def __init__(self) -> None:
+        super().__init__()
+        self.project = nn.Sequential(nn.LayerNorm(WIDTH), nn.Linear(WIDTH, 3 * WIDTH))
+        self.merge = nn.Linear(WIDTH, WIDTH)
+        self.feed = nn.Sequential(
+            nn.LayerNorm(WIDTH), nn.Linear(WIDTH, 4 * WIDTH), nn.ReLU(), nn.Linear(4 * WIDTH, WIDTH)
+        )
+
+    def forward(self, hidden: Tensor) -> Tensor:
+        query, key, value = (each.unflatten(2, (4, -1)).transpose(1, 2) for each in self.project(hidden).chunk(3, 2))
+        attended = F.scaled_dot_product_attention(query, key, value, is_causal=True)
+        hidden = hidden + self.merge(attended.transpose(1, 2).flatten(2))
+        result: Tensor = hidden + self.feed(hidden)
+        return result
+
+
 class Transformer(nn.Module):
     def __init__(self) -> None:
         super().__init__()
         self.bytes = nn.Embedding(256, WIDTH)
         self.places = nn.Parameter(0.1 * torch.randn(CONTEXT, WIDTH))
-        self.layers = nn.ModuleList(
-            nn.TransformerEncoderLayer(WIDTH, 4, 4 * WIDTH, dropout=0, batch_first=True, norm_first=True)
-            for _ in range(2)
-        )
-        self.head = nn.Sequential(nn.LayerNorm(WIDTH), nn.Linear(WIDTH, 256))
+        self.layers = nn.Sequential(Layer(), Layer(), nn.LayerNorm(WIDTH), nn.Linear(WIDTH, 256))
 
     def forward(self, text: Tensor) -> Tensor:
-        hidden = self.bytes(text.long()) + self.places
-        mask = nn.Transformer.generate_square_subsequent_mask(CONTEXT, text.device)
-        for layer in self.layers:
-            hidden = layer(hidden, mask, is_causal=True)
-        scores: Tensor = self.head(hidden)
+        scores: Tensor = self.layers(self.bytes(text.long()) + self.places)
         return scores
 
 

@@ -75,7 +75,7 @@ def alone(name: str) -> Measurement:
         for mode, child in peers.items():
             with child:
                 print(f"torch.compile, {mode}: {child.ask(120)}")
-        print(f"Quorate: {job(name, 120)}")
+        print(f"Quorate: {job(name, 400)}")
 
     return measure
 

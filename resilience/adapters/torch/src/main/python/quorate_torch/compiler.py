@@ -1,5 +1,6 @@
 """Compiles a module with AOTInductor, and checks the result against eager PyTorch."""
 
+import ctypes
 import json
 import zipfile
 from collections.abc import Iterable, Mapping, Sequence
@@ -27,6 +28,19 @@ OPTIONS = {
 }
 
 
+def _vector_options() -> dict[str, bool]:
+    """Keeps the vector instructions of the processor with conda's PyTorch.
+
+    Its mathematical functions are in a library of their own, which Inductor's trial of the
+    instructions does not load. Inductor would then silently write scalar code.
+    """
+    folder = (Path(torch.__file__).parent / "lib" / "libtorch.so").resolve().parent
+    for library in folder.glob("libsleef.so*"):
+        ctypes.CDLL(str(library), ctypes.RTLD_GLOBAL)
+        return {"cpp.vec_isa_ok": True}
+    return {}
+
+
 def compile_module(
     path: Path, module: torch.nn.Module, inputs: Sequence[Tensor], shapes: Any, options: Mapping[str, Any]
 ) -> Function:
@@ -35,7 +49,7 @@ def compile_module(
         with torch.no_grad():
             program = torch.export.export(module, tuple(inputs), dynamic_shapes=shapes)
             torch._inductor.aoti_compile_and_package(
-                program, package_path=str(path), inductor_configs=OPTIONS | dict(options)
+                program, package_path=str(path), inductor_configs=OPTIONS | _vector_options() | dict(options)
             )
     except Exception as cause:
         raise ExportError(f"PyTorch cannot compile the network: {cause!s:.600}") from cause

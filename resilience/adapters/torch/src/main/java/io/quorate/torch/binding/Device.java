@@ -38,6 +38,7 @@ public final class Device {
   private final Deque<Lane> idleLanes = new ArrayDeque<>();
 
   private ProcessSettings settings;
+  private volatile boolean isBroken;
 
   Device(Libtorch libtorch, Optional<Cuda> cuda) {
     this.libtorch = libtorch;
@@ -116,10 +117,21 @@ public final class Device {
       try {
         await();
       } catch (NativeFunction.FailedException broken) {
+        isBroken = true;
         throw new BrokenDeviceException(
             "the GPU is unusable until this process ends: " + broken.getMessage(), failure);
       }
       throw failure;
+    }
+  }
+
+  /**
+   * Frees a tensor, unless the GPU is broken: libtorch would then throw from a destructor, which
+   * ends the process.
+   */
+  void free(MemorySegment handle) {
+    if (!isBroken) {
+      libtorch.delete.check(handle);
     }
   }
 

@@ -138,7 +138,7 @@ public final class DeviceTensor implements AutoCloseable {
   public void close() {
     MemorySegment open = handle.getAndSet(null);
     if (open != null) {
-      device.libtorch.delete.check(open);
+      device.free(open);
     }
   }
 }
