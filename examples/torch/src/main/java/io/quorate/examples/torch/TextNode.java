@@ -20,8 +20,8 @@ import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import io.quorate.torch.ExportedModel;
 import io.quorate.torch.Torch;
-import io.quorate.torch.TorchModel;
 import io.quorate.torch.training.TorchReplica;
 import io.quorate.torch.training.TrainingExport;
 import java.io.IOException;
@@ -55,7 +55,7 @@ final class TextNode {
     this.export = TrainingExport.read(exportFolder);
     this.text = text;
     this.cluster = cluster;
-    this.models = ModelRegistry.open(cluster, files -> TorchModel.open(torch, files.path()));
+    this.models = ModelRegistry.open(cluster, files -> ExportedModel.open(torch, files.path()));
   }
 
   /** The arguments are PyTorch's folder, the export, the text, a folder, a name, members, steps. */

@@ -11,8 +11,8 @@ import io.quorate.replication.training.StepContext;
 import io.quorate.resilience.serving.BrokenDeviceException;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import io.quorate.torch.ExportedModel;
 import io.quorate.torch.Torch;
-import io.quorate.torch.TorchModel;
 import io.quorate.torch.training.TorchReplica;
 import io.quorate.torch.training.TrainingExport;
 import java.lang.foreign.Arena;
@@ -55,7 +55,7 @@ final class DeviceCheck {
     check.leaks(torch, ranker);
     TrainingExport export = TrainingExport.read(Path.of(arguments[2]));
     List<Tensors> batch = TrainingBenchmark.batch(Path.of(arguments[2]), export);
-    try (TorchModel model = TorchModel.open(torch, ranker);
+    try (ExportedModel model = ExportedModel.open(torch, ranker);
         TorchReplica replica = TorchReplica.open(torch, export)) {
       check.full(() -> loss(replica, batch));
       check.full(() -> TorchReplica.open(torch, export).close());
@@ -73,7 +73,7 @@ final class DeviceCheck {
     List<Long> free = new ArrayList<>();
     long bytes = 0;
     for (int i = 0; i < 102; i++) {
-      try (TorchModel model = TorchModel.open(torch, ranker)) {
+      try (ExportedModel model = ExportedModel.open(torch, ranker)) {
         model.answer(REQUEST);
         bytes = model.bytes();
       }
@@ -83,8 +83,8 @@ final class DeviceCheck {
     IO.println(
         "100 further loads of a model of %d MiB took %d MiB".formatted(bytes >> 20, lost >> 20));
     assertThat(lost).isZero();
-    try (TorchModel _ = TorchModel.open(torch, ranker);
-        TorchModel _ = TorchModel.open(torch, ranker)) {
+    try (ExportedModel _ = ExportedModel.open(torch, ranker);
+        ExportedModel _ = ExportedModel.open(torch, ranker)) {
       assertThat(freeBytes()).as("control: two open models").isLessThan(free.getLast());
     }
   }

@@ -3,8 +3,8 @@ package io.quorate.serve;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ModelFormat;
 import io.quorate.resilience.serving.Tensors;
+import io.quorate.torch.ExportedModel;
 import io.quorate.torch.Torch;
-import io.quorate.torch.TorchModel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -63,7 +63,7 @@ record TorchFormat(Optional<Torch> torch, BatchArguments batches)
               + " is a package of PyTorch, which is native code; if you trust its authors, start"
               + " the server with --torch FOLDER, the Python environment that has PyTorch");
     }
-    Model<Tensors, Tensors> model = TorchModel.open(torch.orElseThrow(), files);
+    Model<Tensors, Tensors> model = ExportedModel.open(torch.orElseThrow(), files);
     OptionalInt rows = batches.rowsOf(name);
     return rows.isPresent() ? new LimitedBatchModel<>(model, rows.getAsInt()) : model;
   }

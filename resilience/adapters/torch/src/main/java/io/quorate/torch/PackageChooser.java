@@ -21,11 +21,11 @@ final class PackageChooser {
     if (packages.isEmpty()) {
       throw new IllegalArgumentException("packages must name at least one file, was empty");
     }
-    Signature first = TorchModel.signatureOf(packages.getFirst());
+    Signature first = ExportedModel.signatureOf(packages.getFirst());
     List<Path> fitting = new ArrayList<>();
     List<String> obstacles = new ArrayList<>();
     for (Path path : packages) {
-      try (PackageFile file = PackageFile.open(path, TorchModel.KIND)) {
+      try (PackageFile file = PackageFile.open(path, ExportedModel.KIND)) {
         Signature own = ServingSpec.of(file.manifest()).signature();
         if (!own.equals(first)) {
           throw new IllegalArgumentException(

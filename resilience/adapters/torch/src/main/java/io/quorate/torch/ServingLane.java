@@ -61,7 +61,7 @@ final class ServingLane {
   }
 
   /**
-   * Answers each request, or refuses it with {@link TorchModel#refusal}.
+   * Answers each request, or refuses it with {@link ExportedModel#refusal}.
    *
    * @throws IllegalArgumentException if an index is invalid, and its request is unknown
    */
@@ -121,7 +121,7 @@ final class ServingLane {
         spec.guards().find(buffers.getLast().memory(), row, range.rows());
     if (violation.isPresent()) {
       if (violation.get().knowsRow() || run.pieces().size() == 1) {
-        return TorchModel.refusal(violation.get().message());
+        return ExportedModel.refusal(violation.get().message());
       }
       // The message must not quote the value, which may be another caller's.
       throw new IllegalArgumentException("one of the batch's requests has an invalid index");

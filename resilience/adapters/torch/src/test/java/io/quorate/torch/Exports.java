@@ -47,7 +47,7 @@ final class Exports {
   }
 
   static List<Sample> samples(String name) throws Exception {
-    Signature signature = TorchModel.signatureOf(file(name));
+    Signature signature = ExportedModel.signatureOf(file(name));
     return lines(name).stream()
         .map(line -> line.split("\\|"))
         .map(parts ->

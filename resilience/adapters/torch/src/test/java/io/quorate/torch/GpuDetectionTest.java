@@ -19,7 +19,7 @@ class GpuDetectionTest {
     static void main(String[] arguments) {
       Torch torch = Torch.load(Path.of(arguments[0]));
       IO.println(torch + " " + torch.gpuBytes());
-      TorchModel.open(torch, Path.of(arguments[1])).close();
+      ExportedModel.open(torch, Path.of(arguments[1])).close();
       IO.println("opened");
     }
   }

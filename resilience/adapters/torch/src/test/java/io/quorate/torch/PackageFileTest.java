@@ -86,13 +86,13 @@ class PackageFileTest {
   private static void assertRefused(String message, Path... packages) throws Exception {
     Torch torch = Exports.torch();
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> TorchModel.open(torch, List.of(packages)))
+        .isThrownBy(() -> ExportedModel.open(torch, List.of(packages)))
         .withMessageContainingAll(packages[0].toString(), message);
   }
 
   @Test
   void the_signature_of_format_1_is_read_without_any_code() throws Exception {
-    Signature signature = TorchModel.signatureOf(withManifest(GOLDEN));
+    Signature signature = ExportedModel.signatureOf(withManifest(GOLDEN));
     assertThat(signature.inputs())
         .containsExactly(new Signature.Port("größe", Tensor.Type.INT64, List.of(-1L, -1L, 3L)));
     assertThat(signature.outputs())
@@ -109,7 +109,7 @@ class PackageFileTest {
       List<String> inserts = List.of("", "\n", "-", "=", "\\u", "99999999", "99999999999", " x");
       text.replace(at, at + random.nextInt(3), inserts.get(random.nextInt(inserts.size())));
       Path file = withManifest(text.toString());
-      Throwable failure = catchThrowable(() -> TorchModel.signatureOf(file));
+      Throwable failure = catchThrowable(() -> ExportedModel.signatureOf(file));
       if (failure != null) {
         refused++;
         assertThat(failure)
@@ -154,8 +154,8 @@ class PackageFileTest {
   void the_package_that_fits_is_chosen_among_those_of_one_signature() throws Exception {
     Path other = ranker("old.pt2", text -> text.replaceAll("device=.*", "device=sm10"));
     Exports.Sample sample = Exports.samples("ranker").getFirst();
-    try (TorchModel model =
-        TorchModel.open(Exports.torch(), List.of(other, Exports.file("ranker")))) {
+    try (ExportedModel model =
+        ExportedModel.open(Exports.torch(), List.of(other, Exports.file("ranker")))) {
       assertThat(Exports.distance(model.answer(sample.request()), sample.answer()))
           .isLessThan(1e-4);
     }

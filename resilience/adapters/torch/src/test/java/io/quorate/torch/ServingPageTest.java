@@ -17,7 +17,7 @@ class ServingPageTest {
     float[] scores;
 
     Torch torch = Torch.load(python);
-    try (TorchModel model = TorchModel.open(torch, folder.resolve("ranker.pt2"))) {
+    try (ExportedModel model = ExportedModel.open(torch, folder.resolve("ranker.pt2"))) {
       Tensors input =
           Tensors.of("dense", Tensor.row(0.1f, 0.2f, 0.3f, 0.4f, 0.5f))
               .with("ids", Tensor.of(new long[] {1, 2, 3, 4, 1, 2, 3, 4}, 1, 8));

@@ -108,8 +108,9 @@ public final class TrainingExport {
   }
 
   /**
-   * Writes the export's serving package with the weights of {@code model}. A {@code TorchModel},
-   * {@code quorate-serve} and the model registry open that file. It appears whole or not at all.
+   * Writes the export's serving package with the weights of {@code model}. An {@code
+   * ExportedModel}, {@code quorate-serve} and the model registry open that file. It appears whole
+   * or not at all.
    *
    * @throws IllegalArgumentException if the model has another size than the {@link #layout}
    * @throws IllegalStateException if the export was called without {@code serving}

@@ -24,7 +24,7 @@ import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import io.quorate.resilience.serving.Tensors;
-import io.quorate.torch.TorchModel;
+import io.quorate.torch.ExportedModel;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -134,8 +134,8 @@ class TorchJobTest {
     }
     export.writeServingPackage(model, folder.resolve("trained.pt2"));
     Path untrained = Exports.folder().resolve("transformer/serving.pt2");
-    try (TorchModel served = TorchModel.open(Exports.torch(), folder.resolve("trained.pt2"));
-        TorchModel control = TorchModel.open(Exports.torch(), untrained)) {
+    try (ExportedModel served = ExportedModel.open(Exports.torch(), folder.resolve("trained.pt2"));
+        ExportedModel control = ExportedModel.open(Exports.torch(), untrained)) {
       assertThat(served.answer(request).get("output").floats())
           .containsExactly(expected, within(1e-3f));
       assertThat(control.answer(request).get("output").floats()[0])

@@ -21,8 +21,8 @@ import io.quorate.replication.training.Weights;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import io.quorate.torch.ExportedModel;
 import io.quorate.torch.Torch;
-import io.quorate.torch.TorchModel;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,7 +45,7 @@ class TrainingPageTest {
     Torch torch = Exports.torch();
     try (Cluster cluster = Cluster.local(folder.resolve("cluster"), 1, "a").getFirst()) {
       ModelRegistry<Tensors, Tensors> models =
-          ModelRegistry.open(cluster, files -> TorchModel.open(torch, files.path()));
+          ModelRegistry.open(cluster, files -> ExportedModel.open(torch, files.path()));
       TrainingExport export = TrainingExport.read(exportFolder);
       ParquetFormat<Tensors> format =
           ParquetFormat.of(

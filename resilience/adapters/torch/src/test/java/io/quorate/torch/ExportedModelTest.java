@@ -24,7 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class TorchModelTest {
+class ExportedModelTest {
   private static Torch torch;
   private static double tolerance;
 
@@ -34,8 +34,8 @@ class TorchModelTest {
     tolerance = torch.gpuBytes().isPresent() ? 2e-3 : 1e-4; // A GPU convolves in TF32.
   }
 
-  private static TorchModel padding(String name) throws Exception {
-    return TorchModel.open(torch, Exports.file(name), true);
+  private static ExportedModel padding(String name) throws Exception {
+    return ExportedModel.open(torch, Exports.file(name), true);
   }
 
   private static List<Tensors> requests(List<Sample> samples) {
@@ -45,7 +45,7 @@ class TorchModelTest {
   @ParameterizedTest
   @ValueSource(strings = {"ranker", "encoder", "convolutions"})
   void a_single_request_gets_eager_pytorchs_answer(String name) throws Exception {
-    try (TorchModel model = TorchModel.open(torch, Exports.file(name))) {
+    try (ExportedModel model = ExportedModel.open(torch, Exports.file(name))) {
       for (Sample sample : Exports.samples(name)) {
         assertThat(distance(model.answer(sample.request()), sample.answer())).isLessThan(tolerance);
       }
@@ -56,7 +56,7 @@ class TorchModelTest {
   @ValueSource(strings = {"ranker", "encoder", "convolutions"})
   void each_request_of_a_padded_batch_gets_its_own_answer(String name) throws Exception {
     List<Sample> samples = Exports.samples(name);
-    try (TorchModel model = padding(name)) {
+    try (ExportedModel model = padding(name)) {
       for (int count : List.of(2, 3, 7, 17, 33, samples.size())) {
         List<Tensors> answers = model.predict(requests(samples.subList(0, count)));
         for (int i = 0; i < count; i++) {
@@ -118,7 +118,7 @@ class TorchModelTest {
     List<Tensors> requests = new ArrayList<>(requests(samples));
     List<Integer> invalid = List.of(0, 5, samples.size() - 1); // The last one spans three runs.
     invalid.forEach(i -> requests.set(i, withId(requests.get(i), column, value)));
-    try (TorchModel model = padding("ranker")) {
+    try (ExportedModel model = padding("ranker")) {
       List<Tensors> answers = model.predict(requests);
       for (int i = 0; i < answers.size(); i++) {
         Tensors answer = answers.get(i);
@@ -138,7 +138,7 @@ class TorchModelTest {
     List<Sample> samples = Exports.samples("ranker").subList(0, 20);
     List<Tensors> requests = new ArrayList<>(requests(samples));
     requests.set(3, withId(requests.get(3), 6, 777));
-    TorchModel model = padding("ranker");
+    ExportedModel model = padding("ranker");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> model.predict(requests))
         .withMessageNotContaining("777");
@@ -167,7 +167,7 @@ class TorchModelTest {
     Arrays.fill(gaps, Float.NaN);
     List<Tensors> requests = new ArrayList<>(requests(samples));
     requests.set(0, requests.getFirst().with("dense", Tensor.row(gaps)));
-    try (TorchModel model = padding("ranker")) {
+    try (ExportedModel model = padding("ranker")) {
       List<Tensors> answers = model.predict(requests);
       assertThat(answers.getFirst().firstNonFinite()).isPresent();
       assertThat(distance(answers.get(1), samples.get(1).answer())).isLessThan(tolerance);
@@ -177,7 +177,7 @@ class TorchModelTest {
   @Test
   void an_input_that_does_not_fit_the_signature_is_refused_with_the_difference() throws Exception {
     Tensors valid = Exports.samples("encoder").get(2).request();
-    try (TorchModel model = padding("encoder")) {
+    try (ExportedModel model = padding("encoder")) {
       assertRefused(model, Tensors.of("input_ids", valid.get("input_ids")), "were [input_ids]");
       assertRefused(
           model,
@@ -193,13 +193,13 @@ class TorchModelTest {
       Tensor none = Tensor.of(new long[0], 0, 3);
       assertRefused(model, Tensors.of("input_ids", none).with("attention_mask", none), "were 0");
     }
-    try (TorchModel model = padding("convolutions")) {
+    try (ExportedModel model = padding("convolutions")) {
       Tensors nine = Tensors.of("image", Tensor.of(new byte[9 * 108], 9, 6, 6, 3));
       assertRefused(model, nine, "rows must be 1 to 8, were 9");
     }
   }
 
-  private static void assertRefused(TorchModel model, Tensors input, String message) {
+  private static void assertRefused(ExportedModel model, Tensors input, String message) {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> model.check(input))
         .withMessageContaining(message);
@@ -209,7 +209,7 @@ class TorchModelTest {
   @Test
   void only_the_requested_outputs_are_copied() throws Exception {
     Tensors request = Exports.samples("encoder").getFirst().request();
-    try (TorchModel model = padding("encoder")) {
+    try (ExportedModel model = padding("encoder")) {
       Tensors answer = model.answer(request.withRequestedOutputs(List.of("pooler_output")));
       assertThat(answer.byName()).containsOnlyKeys("pooler_output");
     }
@@ -221,7 +221,7 @@ class TorchModelTest {
     padding("ranker").close();
     List<Long> before = libraryMappingsAndLanes();
     for (int i = 0; i < 100; i++) {
-      TorchModel model = padding("ranker");
+      ExportedModel model = padding("ranker");
       model.close();
       assertThatIllegalStateException().isThrownBy(() -> model.answer(request));
     }

@@ -35,7 +35,7 @@ import java.util.concurrent.Semaphore;
  * <p>{@link #close} leaves the model's memory on a GPU to later models of this process. The code of
  * each distinct export stays loaded; versions that differ only in their weights share it.
  */
-public final class TorchModel implements Model<Tensors, Tensors> {
+public final class ExportedModel implements Model<Tensors, Tensors> {
   static final String KIND = "serving";
 
   private static final String REFUSAL = "quorate.refusal";
@@ -52,7 +52,7 @@ public final class TorchModel implements Model<Tensors, Tensors> {
 
   private final Queue<ServingLane> idle = new ConcurrentLinkedQueue<>();
 
-  private TorchModel(Device device, PackageFile file, boolean asOnGpu, ResourceScope resources) {
+  private ExportedModel(Device device, PackageFile file, boolean asOnGpu, ResourceScope resources) {
     this.resources = resources;
     this.spec = ServingSpec.of(file.manifest());
     this.planner = new BatchPlanner(spec, asOnGpu);
@@ -75,7 +75,7 @@ public final class TorchModel implements Model<Tensors, Tensors> {
   }
 
   /** As {@link #open(Torch, List)}, with one package. */
-  public static TorchModel open(Torch torch, Path file) {
+  public static ExportedModel open(Torch torch, Path file) {
     return open(torch, List.of(file));
   }
 
@@ -89,16 +89,16 @@ public final class TorchModel implements Model<Tensors, Tensors> {
    * @throws IllegalStateException if the GPU is full
    * @throws java.io.UncheckedIOException if a file cannot be read
    */
-  public static TorchModel open(Torch torch, List<Path> packages) {
+  public static ExportedModel open(Torch torch, List<Path> packages) {
     Path chosen = PackageChooser.choose(torch.installation(), packages);
     return open(torch, chosen, torch.gpuBytes().isPresent());
   }
 
   /** With {@code asOnGpu}, the CPU has the lanes and the padding of a GPU too. */
-  static TorchModel open(Torch torch, Path path, boolean asOnGpu) {
+  static ExportedModel open(Torch torch, Path path, boolean asOnGpu) {
     try (PackageFile file = PackageFile.open(path, KIND)) {
       Device device = torch.installation().deviceFor(file);
-      return ResourceScope.construct(scope -> new TorchModel(device, file, asOnGpu, scope));
+      return ResourceScope.construct(scope -> new ExportedModel(device, file, asOnGpu, scope));
     }
   }
 
