@@ -6,12 +6,18 @@ from pathlib import Path
 from typing import Any
 
 import torch
+import torch.nn.functional as F
 from quorate_torch import ExportError, Length, Serving, export_serving, export_training
 from quorate_torch.serving import ServingExport
 from torch import Tensor, nn
 
 X = {"x": torch.linspace(-2, 3, 12).view(3, 4)}
 PADDED = Length(inputs=["x"], maximum=8, zero_padding=True)
+
+
+class Summed(nn.Sequential):
+    def forward(self, x: Tensor) -> Tensor:
+        return super().forward(x[:, None]).flatten(1).sum(1)
 
 
 class Counting(nn.Module):
@@ -29,9 +35,26 @@ def check(predict: Callable[..., Any] | None, network: nn.Module | None = None, 
     ServingExport(network or nn.Identity(), Serving(example=X, independent_rows=True, predict=predict, **options))
 
 
+def guarded(predict: Callable[..., Any], first: int, second: int) -> None:
+    """Raises the guard's message for one row of two integers, after a valid example."""
+    serving = Serving(example={"x": torch.ones(2, 2).long()}, independent_rows=True, predict=predict)
+    program = ServingExport(nn.Identity(), serving).program
+    if problem := program.violation(program(torch.tensor([[first, second]]))[-1]):
+        raise ExportError(problem)
+
+
 def cases(folder: Path) -> dict[str, Callable[[], None]]:
     def train(network: nn.Module, objective: Callable[..., Any]) -> None:
         export_training(network, folder, objective=objective, example=X)
+
+    def padded_after_training(network: nn.Module, example: Tensor) -> None:
+        serving = Serving(example={"x": example}, independent_rows=True, length=PADDED)
+        ServingExport(network, serving)  # The initial weights keep the declaration.
+        ServingExport(network, serving, [name for name in network.state_dict() if "num_batches" not in name])
+
+    def masked(predict: Callable[..., Any], network: nn.Module, **options: Any) -> None:
+        example = {"x": torch.ones(3, 4).long(), "mask": torch.ones(3, 4).bool()}
+        ServingExport(network, Serving(example=example, independent_rows=True, predict=predict, **options))
 
     def by_size(_: nn.Module, x: Tensor) -> Tensor:
         return x * 2 if x.shape[0] != 1 else x * 3
@@ -40,6 +63,21 @@ def cases(folder: Path) -> dict[str, Callable[[], None]]:
         "independent": lambda: check(lambda _, x: x.softmax(1)),
         "masked": lambda: check(lambda _, x: x.sum(1), length=PADDED),
         "recurrent": lambda: check(lambda net, x: net(x[..., None])[0], nn.LSTM(1, 2, batch_first=True)),
+        "padding_row": lambda: padded_after_training(
+            Summed(nn.Embedding(3, 2, padding_idx=0)), torch.ones(3, 4).long()
+        ),
+        "trained_norm": lambda: padded_after_training(Summed(nn.BatchNorm1d(1)), X["x"]),
+        "padded_index": lambda: masked(
+            lambda net, x, mask: (net(x - 1)[..., 0] * mask).sum(1),
+            nn.Embedding(3, 1),
+            length=Length(inputs=["x", "mask"], maximum=8, zero_padding=True),
+        ),
+        "longest": lambda: masked(lambda _, x, mask: (x * mask).sum(1) / mask.sum(1).max(), nn.Identity()),
+        "valid_class": lambda: guarded(lambda _, x: F.one_hot(x, 4), 0, 3),
+        "invalid_class": lambda: guarded(lambda _, x: F.one_hot(x, 4), 0, 9),
+        "overflow": lambda: guarded(lambda _, x: x[:, 0] // x[:, 1], -(2**63), -1),
+        "unpooled": lambda: guarded(lambda _, x: F.max_unpool1d(x[:, None].float(), x[:, None], 2), 0, 99),
+        "unguarded": lambda: guarded(lambda _, x: x.repeat_interleave(x[0], 1, output_size=2), 1, 1),
         "centred": lambda: check(lambda _, x: x - x.mean(0)),
         "softmax": lambda: check(lambda _, x: x.softmax(0)),
         "counted": lambda: check(lambda _, x: x / x.shape[0]),

@@ -31,7 +31,10 @@ class Expected:
     def difference(self, names: Sequence[str], actual: Sequence[Tensor], rows: slice | None = None) -> str | None:
         """Describes the first result that differs. `actual` has only the `rows` of the results."""
         for name, expected, found, tolerance in zip(names, self.results, actual, self.tolerances, strict=False):
-            gap = distance(expected if rows is None else expected[rows], found)
+            wanted = expected if rows is None else expected[rows]
+            if wanted.shape != found.shape:
+                return f"{name} has the shape {list(found.shape)} for {list(wanted.shape)}, as after `squeeze()`"
+            gap = distance(wanted, found)
             if gap > tolerance:
                 return f"{name} differs by {gap:.3g}, and rounding explains at most {tolerance:.3g}"
         return None

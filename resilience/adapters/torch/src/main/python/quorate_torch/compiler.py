@@ -82,8 +82,7 @@ def require_valid_example(module: Guarded, weights: Sequence[Tensor], inputs: Se
     """Raises if a guard finds an invalid value in the example."""
     with torch.no_grad():
         marks = module(*weights, *inputs)[-1]
-    for row, column in marks.nonzero().tolist():
-        problem = module.guards[column].message.replace("{}", str(int(marks[row, column])))
+    if problem := module.violation(marks):
         raise ExportError(f"the example is invalid with the shapes {[list(each.shape) for each in inputs]}: {problem}")
 
 

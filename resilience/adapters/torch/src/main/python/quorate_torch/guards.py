@@ -3,6 +3,7 @@
 Without this, an invalid index aborts a process on a CPU, and breaks a GPU until the process ends.
 """
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -10,6 +11,7 @@ from typing import Any
 import torch
 from torch import Tensor, fx
 
+from .errors import ExportError
 from .tracing import Trace
 
 EMBEDDINGS = {
@@ -34,6 +36,7 @@ ALONG_A_DIMENSION = {
 EXPRESSIONS = {"index", "index_put", "_index_put_impl"}
 LABELS = {"nll_loss_forward", "nll_loss_backward", "nll_loss2d_forward", "nll_loss2d_backward", "multi_margin_loss"}
 DIVISIONS = {"remainder", "fmod", "floor_divide", "div"}
+INDEX_ARGUMENTS = ("index", "indices", "target", "repeats")
 
 
 @dataclass(frozen=True)
@@ -70,10 +73,17 @@ class Guarded(torch.nn.Module):
         columns = run.columns or [torch.zeros(run.height, dtype=torch.int64, device=first.device)]
         return (*results, torch.stack([column.to(first.device) for column in columns], 1))
 
+    def violation(self, marks: Tensor) -> str | None:
+        """Describes the first invalid value in the last result of a call."""
+        for row, column in marks.nonzero().tolist():
+            return self.guards[column].message.replace("{}", str(int(marks[row, column])))
+        return None
+
 
 class _GuardedRun(fx.Interpreter):
     def __init__(self, trace: Trace, weight_names: Sequence[str], rows: int | None) -> None:
         super().__init__(trace.graph)
+        self.extra_traceback = False
         self.trace = trace
         self.names = dict(zip(trace.graph.graph.find_nodes(op="placeholder"), weight_names, strict=False))
         self.by_row = rows is not None
@@ -92,10 +102,12 @@ class _GuardedRun(fx.Interpreter):
         if operator == "_assert_async":
             self._report(str(values.get("assert_msg", "an assertion fails")), None, values["self"] == 0)
             return None
-        values |= self._safe_arguments(operator, values, nodes)
+        values |= self._safe_arguments(n, operator, values, nodes)
         return n.target(*(values[name] for name in names[: len(positional)]), **{k: values[k] for k in keywords})
 
-    def _safe_arguments(self, operator: str, values: dict[str, Any], nodes: dict[str, Any]) -> dict[str, Any]:
+    def _safe_arguments(
+        self, node: fx.Node, operator: str, values: dict[str, Any], nodes: dict[str, Any]
+    ) -> dict[str, Any]:
         source = self.names.get(nodes.get("weight" if operator in EMBEDDINGS else "self"))
         place = f"{operator} of {source}" if source else operator
         if operator in EMBEDDINGS:
@@ -115,11 +127,18 @@ class _GuardedRun(fx.Interpreter):
         if operator in LABELS:
             size = values["self"].shape[min(1, values["self"].dim() - 1)]
             return {"target": self._index("the labels", nodes["target"], 0, size, values.get("ignore_index"))}
+        if operator in ("max_unpool2d", "max_unpool3d"):
+            return {"indices": self._index(place, nodes["indices"], 0, math.prod(values["output_size"]))}
         if operator in DIVISIONS and _is_integer_division(operator, values):
-            is_zero = values["other"] == 0
-            self._report(f"an integer is divided by zero in {operator}", nodes["other"], is_zero)
-            return {"other": values["other"].masked_fill(is_zero, 1)}
+            return {"other": self._divisor(node, operator, values["self"], values["other"])}
+        _require_no_index(operator, values)
         return {}
+
+    def _divisor(self, node: fx.Node, operator: str, dividend: Tensor | int, divisor: Tensor) -> Tensor:
+        lowest = torch.iinfo(torch.result_type(dividend, divisor)).min
+        is_wrong = (divisor == 0) | ((divisor == -1) & (dividend == lowest) & (lowest < 0))
+        self._report(f"an integer is divided by zero or overflows in {operator}", node, is_wrong)
+        return torch.where(is_wrong, 1, divisor)
 
     def _expression(self, place: str, source: Tensor, nodes: Sequence[fx.Node | None]) -> list[Tensor | None]:
         indices, dimension = [], 0
@@ -165,6 +184,15 @@ class _GuardedRun(fx.Interpreter):
         sizes = [size.node.expr if isinstance(size, torch.SymInt) else None for size in node.meta["val"].shape]
         found = [i for i, size in enumerate(sizes) if size is not None and rows & set(size.as_ordered_factors())]
         return found[0] if len(found) == 1 else None
+
+
+def _require_no_index(operator: str, values: dict[str, Any]) -> None:
+    """PyTorch itself computes the indices of the other backward operators, and of the unsafe ones."""
+    if operator.endswith("backward") or operator.startswith("_unsafe"):
+        return
+    for name in INDEX_ARGUMENTS:
+        if isinstance(values.get(name), Tensor) and not values[name].is_floating_point():
+            raise ExportError(f"the argument {name} of {operator} has no guard, so one request could end the process")
 
 
 def _is_integer_division(operator: str, values: dict[str, Any]) -> bool:

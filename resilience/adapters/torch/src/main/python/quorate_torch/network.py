@@ -1,7 +1,7 @@
 """A network as a function of its weights and inputs."""
 
 import contextlib
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Any
 
 import torch
@@ -57,6 +57,20 @@ class Network(nn.Module):
         with torch.no_grad():
             self.call(after, inputs)
         return [name for name in before if not torch.equal(before[name], after[name])]
+
+    def as_if_trained(self, names: Collection[str]) -> list[Tensor]:
+        """Returns the weights, with noise on those in `names`. Initial zeros can hide a dependence."""
+        weights = {name: weight.detach().contiguous() for name, weight in self.weights().items()}
+        for name in names:
+            weight = weights[name]
+            noise = 0.3 * (float(weight.square().mean().sqrt()) or 0.3) * torch.randn_like(weight)
+            owner, _, field = name.rpartition(".")
+            layer = self.network.get_submodule(owner)
+            if field == "weight" and (padding := getattr(layer, "padding_idx", None)) is not None:
+                noise[padding] = 0  # An embedding never trains this row.
+            is_parameter = isinstance(getattr(layer, field), nn.Parameter)
+            weights[name] = weight + (noise if is_parameter else noise.abs())  # A variance stays positive.
+        return list(weights.values())
 
     @contextlib.contextmanager
     def exporting(self, *, evaluation: bool) -> Iterator[None]:

@@ -88,7 +88,8 @@ def export_serving(
 class ServingExport:
     """Traces and checks a network at once, so that a mistake shows before anything is compiled."""
 
-    def __init__(self, network: nn.Module, serving: Serving) -> None:
+    def __init__(self, network: nn.Module, serving: Serving, trained: Collection[str] = ()) -> None:
+        """The declarations must also hold when training has changed the weights in `trained`."""
         if not isinstance(serving.independent_rows, bool):
             raise TypeError(f"independent_rows must be True or False, was {serving.independent_rows!r}")
         self.serving = serving
@@ -112,7 +113,10 @@ class ServingExport:
             self.output_ports = [
                 self._output(traced, *each) for each in zip(self.outputs, traced.outputs(), strict=True)
             ]
-            self.knows_row = self._probe()
+            self.knows_row = self._probe(self.weights)
+            if trained:
+                later = self._probe(self.network.as_if_trained(trained))
+                self.knows_row = list(map(all, zip(self.knows_row, later, strict=True)))
 
     def _call(self, network: nn.Module, *inputs: Tensor) -> Any:
         if self.batch.example.keys() <= inspect.signature(network.forward).parameters.keys():
@@ -140,8 +144,8 @@ class ServingExport:
             raise ExportError(f"zero_padding is True, but {found}: only its second size may be the length")
         return package.port(name, result, [size for size in shape if size is not None])
 
-    def _probe(self) -> list[bool]:
-        probe = RowProbe(self.program, self.weights, self.batch, self.typical.length)
+    def _probe(self, weights: Sequence[Tensor]) -> list[bool]:
+        probe = RowProbe(self.program, weights, self.batch, self.typical.length)
         if self._pads():
             probe.require_harmless_padding(self.outputs)
         if not self._joins():

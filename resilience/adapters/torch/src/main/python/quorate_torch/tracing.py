@@ -10,6 +10,7 @@ from torch import Tensor, fx
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.fx.experimental.proxy_tensor import make_fx
 from torch.fx.experimental.symbolic_shapes import DimDynamic, ShapeEnv, StatelessSymbolicContext
+from torch.overrides import TorchFunctionMode
 
 from .batch import Batch, Size
 from .errors import ExportError
@@ -54,6 +55,20 @@ class Trace:
         return max([*errors, 5e-4 if any(each.is_cuda for each in tensors) else 1e-5])
 
 
+class _OneHotByIndex(TorchFunctionMode):
+    """A traced `one_hot` gives zeros for an invalid class. This form has an index, which is guarded."""
+
+    def __torch_function__(self, func: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
+        return (self._one_hot if func is torch.nn.functional.one_hot else func)(*args, **(kwargs or {}))
+
+    @staticmethod
+    def _one_hot(input: Tensor, num_classes: int = -1) -> Tensor:
+        if num_classes < 0:
+            raise ExportError("one_hot needs num_classes, or its shape would depend on the values")
+        classes = torch.arange(num_classes, device=input.device)
+        return (classes.expand(*input.shape, -1).gather(-1, input.unsqueeze(-1)) == classes).long()
+
+
 def trace(function: Function, weights: Sequence[Tensor], batch: Batch, size: Size) -> Trace:
     """Traces `function(*weights, *inputs)` with inputs of `size`, and computes nothing."""
     shapes = ShapeEnv()
@@ -74,9 +89,14 @@ def trace(function: Function, weights: Sequence[Tensor], batch: Batch, size: Siz
 
     inputs = [fake(weight, {}) for weight in weights]
     inputs += [fake(each, batch.varying(name)) for name, each in zip(batch.example, batch.of(size), strict=True)]
+
+    def traced(*tensors: Tensor) -> list[Tensor]:
+        with _OneHotByIndex():
+            # Each result gets its own node, even if the function returns a tensor twice.
+            return [each.clone() for each in function(*tensors)]
+
     try:
-        # Each result gets its own node, even if the function returns a tensor twice.
-        graph = make_fx(lambda *all_: [each.clone() for each in function(*all_)], tracing_mode="symbolic")(*inputs)
+        graph = make_fx(traced, tracing_mode="symbolic")(*inputs)
     except Exception as cause:
         raise ExportError(
             "PyTorch cannot trace the network. A usual cause is Python code that depends on a tensor's"

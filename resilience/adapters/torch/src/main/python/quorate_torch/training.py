@@ -50,13 +50,14 @@ def export_training(
         ExportError: if the network cannot be exported, or differs from eager PyTorch.
     """
     target = Path(folder)
-    served = ServingExport(network, serving) if serving else None
+    joined = Network(network, objective)
+    with _training(joined, exact=exact):
+        gradient = _GradientExport(joined, checked(example, joined.device()))
+    served = ServingExport(network, serving, gradient.state) if serving else None
+    origin: package.Entries = {"frozenDigest": gradient.frozen_digest()}
     target.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=target, prefix=".export") as work:
-        joined = Network(network, objective)
-        with joined.exporting(evaluation=False), _deterministic(exact), torch.enable_grad():
-            gradient = _GradientExport(joined, checked(example, joined.device()))
-            origin: package.Entries = {"frozenDigest": gradient.frozen_digest()}
+        with _training(joined, exact=exact):
             gradient.write(Path(work, "gradient.pt2"), origin, exact=exact)
             write_update(Path(work, "update.pt2"), gradient.weights[: len(gradient.state)], origin, exact=exact)
         if served:
@@ -67,13 +68,14 @@ def export_training(
 
 
 @contextlib.contextmanager
-def _deterministic(exact: bool) -> Iterator[None]:
+def _training(network: Network, *, exact: bool) -> Iterator[None]:
     settings: Any = torch.utils.deterministic
     before = torch.are_deterministic_algorithms_enabled(), settings.fill_uninitialized_memory
     torch.use_deterministic_algorithms(exact)
     settings.fill_uninitialized_memory = False
     try:
-        yield
+        with network.exporting(evaluation=False), torch.enable_grad():
+            yield
     finally:
         torch.use_deterministic_algorithms(before[0])
         settings.fill_uninitialized_memory = before[1]

@@ -26,6 +26,15 @@ class ExportRefusalTest {
           independent     | accepted
           masked          | accepted
           recurrent       | accepted
+          padding_row     | accepted
+          valid_class     | accepted
+          trained_norm    | zeros behind a sequence of length
+          padded_index    | the index -1 is outside embedding
+          longest         | a row's answer changes if the row is alone
+          invalid_class   | the index 9 is outside
+          overflow        | an integer is divided by zero or overflows in floor_divide
+          unpooled        | the index 99 is outside max_unpool2d
+          unguarded       | the argument repeats of repeat_interleave has no guard
           centred         | a row's answer changes if
           softmax         | a row's answer changes if
           counted         | a row's answer changes if the row is alone

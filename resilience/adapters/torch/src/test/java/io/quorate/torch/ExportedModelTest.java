@@ -110,7 +110,7 @@ class ExportedModelTest {
           2 | 99999999999 | the index 99999999999 is outside _embedding_bag
           3 | -21         | the index -21 is outside index of rows, which takes -20 to 19
           4 | 5           | the index 5 is outside gather
-          7 | 0           | an integer is divided by zero in remainder
+          7 | 0           | an integer is divided by zero or overflows in remainder
           """)
   void an_invalid_index_fails_only_its_request(int column, long value, String message)
       throws Exception {
