@@ -23,24 +23,16 @@ import java.util.function.Supplier;
  * served only while no later request waits. Otherwise its losses would begin the next overload at
  * once.
  *
- * <p>If no caller leaves, new requests may pass a {@linkplain QueueBacklogDetector lasting
- * backlog}.
- *
  * @param <R> the type of requests and barriers
  */
 final class BatchQueue<R extends BatchQueue.Item> {
   /** A request or a barrier. The queue sets and guards the fields that are not final. */
   static class Item {
     final int rows;
-
-    /** The time from the arrival to the deadline; {@code Long.MAX_VALUE} without one. */
-    final long timeoutNanos;
-
     long sequence;
     long arrivedNanos;
 
-    Item(int rows, long timeoutNanos) {
-      this.timeoutNanos = timeoutNanos;
+    Item(int rows) {
       this.rows = rows;
     }
   }
@@ -55,7 +47,6 @@ final class BatchQueue<R extends BatchQueue.Item> {
   private final LongSupplier clock;
   private final ReentrantLock lock = new ReentrantLock();
   private final QueueOverloadDetector overload;
-  private final QueueBacklogDetector backlog = new QueueBacklogDetector();
 
   /** Requests that the next holder of the lock moves to {@link #requests}. */
   private final Queue<R> arrivals = new ConcurrentLinkedQueue<>();
@@ -159,13 +150,9 @@ final class BatchQueue<R extends BatchQueue.Item> {
   <V> V takeBatch(Supplier<V> polls) {
     lockAndSort();
     try {
-      long nowNanos = clock.getAsLong();
-      if (overload.beginBatch(nowNanos)) {
+      if (overload.beginBatch(clock.getAsLong())) {
         deferredBelow = nextSequence;
       }
-      Map.Entry<Long, R> oldest = requests.firstEntry();
-      long waitedNanos = oldest == null ? 0 : nowNanos - oldest.getValue().arrivedNanos;
-      backlog.beginBatch(requests.size(), waitedNanos, nowNanos);
       overloadTimeoutNanos = overload.isOverloaded() ? overload.timeoutNanos() : 0;
       return polls.get();
     } finally {
@@ -192,10 +179,7 @@ final class BatchQueue<R extends BatchQueue.Item> {
   private R choose(NavigableMap<Long, R> eligible) {
     R oldest = eligible.firstEntry().getValue();
     if (!overload.isOverloaded() && oldest.sequence >= deferredBelow) {
-      R newest = backlog.isLasting() ? eligible.lastEntry().getValue() : oldest;
-      return newest != oldest && backlog.mayPass(newest, oldest, clock.getAsLong())
-          ? newest
-          : oldest;
+      return oldest;
     }
     long waitedNanos = clock.getAsLong() - oldest.arrivedNanos;
     if (waitedNanos <= SAFE_WAIT * overload.timeoutNanos()
@@ -225,7 +209,6 @@ final class BatchQueue<R extends BatchQueue.Item> {
               : older == null && waitedNanos >= PATIENT_WAIT * overload.timeoutNanos();
       if (wasNext) {
         overload.lost(waitedNanos, nowNanos);
-        backlog.lost(waitedNanos);
         if (overload.isOverloaded()) {
           deferredBelow = 0;
         }

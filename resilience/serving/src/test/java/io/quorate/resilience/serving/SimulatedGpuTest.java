@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -98,41 +99,58 @@ class SimulatedGpuTest {
   }
 
   @Test
-  void goodput_stays_without_a_stated_deadline_and_each_admitted_request_is_answered() {
-    assertThat(offer(2, UNSTATED, 12)).isGreaterThan(0.85);
+  void without_a_deadline_each_admitted_request_is_answered_but_late() {
+    assertThat(offer(2, UNSTATED, 3)).isZero();
     assertThat(failedAt).isEmpty();
-    assertThat(longestNanos).isLessThan(5_300 * MILLI);
+    assertThat(longestNanos).isLessThan(250 * MILLI);
   }
 
   @Test
-  void control_a_backlog_in_the_order_of_arrival_has_no_goodput() {
-    server = open(BatchOptions.defaults().withMaxWaiting(2_999));
+  void goodput_stays_without_a_deadline_if_the_queue_is_short() {
+    server = open(BatchOptions.defaults().withMaxWaiting(1_000));
 
-    assertThat(offer(2, UNSTATED, 2)).isZero();
-    assertThat(longestNanos).isLessThan(200 * MILLI);
-  }
-
-  @Test
-  void goodput_stays_if_the_callers_have_only_4000_connections() {
-    runWorkers(4_000, UNSTATED, UNSTATED, 12);
-
-    assertThat(goodput(12)).isGreaterThan(0.85);
-    assertThat(failedAt).isEmpty();
+    assertThat(offer(2, UNSTATED, 3)).isGreaterThan(0.85);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {400, 1_000})
-  void a_backlog_is_not_passed_beyond_its_deadlines(int millis) {
+  void a_backlog_of_workers_is_served_within_their_deadlines(int millis) {
     runWorkers(4_000, millis * MILLI, UNSTATED, 3);
 
     assertThat(failedAt).isEmpty();
   }
 
   @Test
-  void callers_that_leave_a_passed_backlog_are_not_passed_for_as_long_again() {
-    runWorkers(4_000, UNSTATED, SECOND, 8);
+  void a_backlog_of_workers_with_their_own_timeouts_loses_no_request() {
+    Model<Long, Long> model =
+        inputs -> {
+          gpu.nowNanos += 8 * MILLI * inputs.size() / 64;
+          return inputs;
+        };
+    var batcher = Batcher.of("m", model, BatchOptions.defaults(), () -> gpu.nowNanos, gpu);
+    for (int i = 0; i < 4_000; i++) {
+      workWithOwnTimeout(batcher);
+    }
+    gpu.runUntil(8 * SECOND);
 
-    assertThat(failedAt).isNotEmpty().allMatch(at -> at < 2 * SECOND);
+    assertThat(failedAt).isEmpty();
+    assertThat(longestNanos).isBetween(450 * MILLI, 800 * MILLI);
+  }
+
+  /** Starts a worker that states no deadline, and ends each call after 2 s as orTimeout does. */
+  private void workWithOwnTimeout(Batcher<Long, Long> batcher) {
+    long beganNanos = gpu.nowNanos;
+    CompletableFuture<Long> answer = batcher.submit(1L, Deadline.none());
+    Runnable stay =
+        gpu.schedule(2 * SECOND, () -> answer.completeExceptionally(new TimeoutException()));
+    answer.whenComplete((_, failure) -> {
+      stay.run();
+      longestNanos = Math.max(longestNanos, gpu.nowNanos - beganNanos);
+      if (failure != null) {
+        failedAt.add(gpu.nowNanos);
+      }
+      gpu.schedule(0, () -> workWithOwnTimeout(batcher));
+    });
   }
 
   @Test
