@@ -29,6 +29,9 @@ class ReplicaChaosTest {
   private static final int FAULTS = 6;
   private static final int STEPS_FOR_A_FAULT = 8;
 
+  /** Long enough for a master to hand over, and for a step to drop a member. */
+  private static final Duration HANG = Duration.ofSeconds(15);
+
   private enum Fault {
     KILL,
     CRASH,
@@ -38,7 +41,8 @@ class ReplicaChaosTest {
     CUT_OFF,
     ADD_NODE,
     BREAK_REPLICA,
-    FAIL_GRADIENT
+    FAIL_GRADIENT,
+    HANG_CALL
   }
 
   @Test
@@ -106,6 +110,7 @@ class ReplicaChaosTest {
       case ADD_NODE -> fleet.await(fleet.add("n" + fleet.running().size()));
       case BREAK_REPLICA -> failOnce(replicas, name, moment, new BrokenReplicaException("", null));
       case FAIL_GRADIENT -> failOnce(replicas, name, Call.GRADIENT, new IllegalStateException());
+      case HANG_CALL -> once(replicas, name, moment, () -> fleet.sim.takeTime(HANG));
     }
     // The outage ends early, so that further faults meet a job that is still running.
     long endNanos = fleet.sim.nowNanos() + outage.toNanos();
@@ -124,11 +129,21 @@ class ReplicaChaosTest {
 
   private static void failOnce(
       ReplicaFleet replicas, String name, Call at, RuntimeException cause) {
+    once(
+        replicas,
+        name,
+        at,
+        () -> {
+          throw cause;
+        });
+  }
+
+  private static void once(ReplicaFleet replicas, String name, Call at, Runnable fault) {
     replicas.fault =
         (node, call) -> {
           if (node.equals(name) && call == at) {
             replicas.fault = (any, later) -> {};
-            throw cause;
+            fault.run();
           }
         };
   }

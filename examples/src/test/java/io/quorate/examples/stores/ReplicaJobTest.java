@@ -29,6 +29,7 @@ import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -238,14 +239,14 @@ class ReplicaJobTest {
   }
 
   @Test
-  void a_slow_replica_on_the_masters_node_repeats_no_round() {
+  void a_pause_of_the_replica_on_the_masters_node_repeats_no_round() {
     try (ReplicaFleet job = new ReplicaFleet(1, "a b c", Job.of(8, 20))) {
       job.runUntilStep(5);
       String master = job.master().orElseThrow();
       job.fault =
           (node, call) -> {
             if (node.equals(master) && call == Call.GRADIENT && job.stepsDone() == 10) {
-              job.fleet.sim.takeTime(Duration.ofSeconds(30));
+              job.fleet.sim.takeTime(Duration.ofSeconds(8));
             }
           };
       job.finish();
@@ -308,6 +309,49 @@ class ReplicaJobTest {
       assertThat(job.fleet.report(master, "training").reports("problems"))
           .extracting(problem -> problem.text("cause"))
           .contains("its replica is broken: GPU 0 has fallen off the bus");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"a, 11", "a b, 11", "a b c, 11", "a, 40", "a b c, 40"})
+  void a_step_that_fails_on_every_replica_fails_the_job_with_its_message(String members, int at) {
+    try (ReplicaFleet job = new ReplicaFleet(8, members, JOB.withCheckpointEvery(11))) {
+      job.fault =
+          (node, call) -> {
+            if (call == Call.APPLY && job.fleet.on(node).replica().step == at - 1) {
+              throw new IllegalArgumentException("lower the learning rate");
+            }
+          };
+
+      for (String name : job.fleet.running()) {
+        assertThatThrownBy(() -> job.fleet.await(job.fleet.on(name).job().model()))
+            .hasStackTraceContaining("TrainingException")
+            .hasMessageContaining("step " + (at - 1) + ": ")
+            .hasMessageContaining("lower the learning rate");
+        assertThat(job.fleet.report(name, "training").toString()).doesNotContain("is broken");
+      }
+      assertThat(job.checkpoints).allMatch(step -> step < at);
+      assertThat(job.models).allMatch(model -> model.step() < at);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_step_that_fails_on_one_replica_takes_only_its_node_out(boolean isMaster) {
+    try (ReplicaFleet job = new ReplicaFleet(8, "a b c", JOB)) {
+      job.runUntilStep(10);
+      String faulty = isMaster ? job.master().orElseThrow() : job.workers().getFirst();
+      job.fault =
+          (node, call) -> {
+            if (node.equals(faulty) && call == Call.APPLY) {
+              throw new IllegalArgumentException("lower the learning rate");
+            }
+          };
+
+      assertThat(job.finish().digest()).isEqualTo(ReplicaFleet.alone(JOB).digest());
+      assertThat(job.fleet.running())
+          .filteredOn(name -> !job.fleet.succeeds(job.fleet.on(name).job().ended()))
+          .containsExactly(faulty);
     }
   }
 

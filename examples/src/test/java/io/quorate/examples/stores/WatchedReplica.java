@@ -68,6 +68,9 @@ final class WatchedReplica implements Replica<Long> {
   /** Added to one parameter in each step, as by a faulty device. */
   volatile float drift;
 
+  /** The step of the newest call of {@link #apply}. */
+  volatile long step;
+
   WatchedReplica(float[] initial, Consumer<Call> before) {
     this.arrays = Replica.onArrays(ParameterLayout.of("w", initial.length), initial, GRADIENTS);
     this.before = before;
@@ -119,6 +122,7 @@ final class WatchedReplica implements Replica<Long> {
 
   @Override
   public void apply(ReplicaVector total, double weight, Optimizer optimizer, long step) {
+    this.step = step;
     enter(Call.APPLY);
     arrays.apply(inner(total), weight, optimizer, step);
     if (drift != 0) {

@@ -64,7 +64,9 @@ public interface Replica<B> extends AutoCloseable {
   Gradient gradient(B batch, StepContext context) throws Exception;
 
   /**
-   * Takes a committed step, as {@link Optimizer#apply} describes.
+   * Takes a committed step, as {@link Optimizer#apply} describes. An exception fails the job if no
+   * other replica has taken the step, as when the model diverges. Otherwise this node leaves the
+   * job.
    *
    * @param total the sum over all shards, which the caller closes
    */

@@ -23,6 +23,7 @@ import java.util.TreeSet;
  *   <li>only replicas with the present {@link ReplicaStamp} get tasks and rosters;
  *   <li>a round is committed only when all of its remaining members have the total;
  *   <li>no round is committed while a worker copies the state, since it would never catch up.
+ *       {@link CopyWaitPolicy} limits that wait, which does not count against the step's time-out.
  * </ul>
  *
  * <p>Before its first commit, the master adopts the state of a replica that is ahead of its own.
@@ -35,7 +36,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     HOLDING,
     /** All results are held, and the members exchange their sums. */
     GATHERING,
-    /** The master's own replica copies a newer state. */
+    /** The master's own replica copies a newer state, or waits until its source is free. */
     ADOPTING
   }
 
@@ -43,6 +44,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
   private final int parameters;
   private final ShardAssignmentTable assignments;
   private final ReplicaTracker replicas = new ReplicaTracker();
+  private final CopyWaitPolicy copyWait;
   private Phase phase = Phase.NEW;
 
   /** The stamp of the present state. */
@@ -57,6 +59,9 @@ final class ReplicaScheduler extends TrainingStepScheduler {
   private final Set<NodeId> members = new TreeSet<>();
 
   private final Set<NodeId> awaited = new TreeSet<>();
+
+  /** The time at which the master's own replica last answered a roster. */
+  private long ownTotalNanos;
 
   /** The failures of each shard in this step; empty if there was none. */
   private int[] failures = {};
@@ -81,6 +86,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     this.round = start.firstRound();
     this.isSaved = start.isSaved();
     this.assignments = new ShardAssignmentTable(options);
+    this.copyWait = new CopyWaitPolicy(options.limits(), nowNanos);
     if (state.step() >= lastStep) {
       finish();
     }
@@ -120,7 +126,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
         || isBusy()
         || !isAvailable(worker, nowNanos)
         || !isAvailable(own, nowNanos)
-        || beginAdoption()) {
+        || beginAdoption(nowNanos)) {
       return Optional.empty();
     }
     if (!isCurrent(worker)) {
@@ -149,19 +155,32 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     return phase == Phase.GATHERING || phase == Phase.ADOPTING;
   }
 
-  private boolean beginAdoption() {
-    Optional<Map.Entry<NodeId, ReplicaStamp>> ahead =
-        hasCommitted
-            ? Optional.empty()
-            : replicas
-                .ahead(stampAfter(state.step()), lastStep)
-                .filter(its -> peers.contains(its.getKey()));
-    ahead.ifPresent(source -> {
-      beginRound();
-      phase = Phase.ADOPTING;
-      copy(own, source.getKey(), source.getValue());
-    });
-    return ahead.isPresent();
+  private Optional<Map.Entry<NodeId, ReplicaStamp>> ahead() {
+    return replicas
+        .ahead(stampAfter(state.step()), lastStep, peers.active())
+        .filter(its -> peers.contains(its.getKey()));
+  }
+
+  private boolean beginAdoption(long nowNanos) {
+    if (hasCommitted || ahead().isEmpty()) {
+      return false;
+    }
+    beginRound();
+    phase = Phase.ADOPTING;
+    chooseSource(nowNanos);
+    return true;
+  }
+
+  /** A worker that asks for no work is within a call of its replica, which may never return. */
+  private void chooseSource(long nowNanos) {
+    Optional<Map.Entry<NodeId, ReplicaStamp>> source = ahead();
+    if (source.isEmpty() || !isAvailable(own, nowNanos)) {
+      endAdoption(nowNanos);
+    } else if (peers.active().contains(source.get().getKey())) {
+      copy(own, source.get().getKey(), source.get().getValue());
+    } else if (copyWait.isExhausted()) {
+      replicas.discardState(source.get().getKey());
+    }
   }
 
   private ReplicaStamp stampAfter(long steps) {
@@ -189,8 +208,10 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     if (copy.worker().equals(own)) {
       adopted(copy.order(), result.failure().isEmpty(), nowNanos);
     } else if (result.failure().isPresent()) {
-      exclude(copy.worker(), "its copy of the state failed: " + result.failure().get(), nowNanos);
+      exclude(
+          copy.worker(), "its copy of the state failed: " + result.failure().get(), 0, nowNanos);
     } else {
+      copyWait.succeeded();
       replicas.holds(copy.worker(), copy.order().state());
     }
     gatherIfReady(nowNanos);
@@ -202,12 +223,35 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     } else {
       replicas.discardState(order.source().id());
     }
+    endAdoption(nowNanos);
+  }
+
+  private void endAdoption(long nowNanos) {
+    begin(nowNanos);
     beginRound();
     serveWaitingCalls();
   }
 
-  private void exclude(NodeId worker, String reason, long nowNanos) {
-    Duration pause = Duration.ofNanos(replicas.pause(worker, nowNanos));
+  @Override
+  void begin(long nowNanos) {
+    super.begin(nowNanos);
+    copyWait.restart();
+  }
+
+  private void abandonCopies(long nowNanos) {
+    long waitedNanos = copyWait.waitedNanos();
+    String reason =
+        "its copy of the state has delayed a step by "
+            + Duration.ofMillis(waitedNanos / 1_000_000)
+            + "; check its link and its device, or raise workerTimeout";
+    for (NodeId worker : List.copyOf(replicas.copying())) {
+      replicas.abandonCopy(worker);
+      exclude(worker, reason, waitedNanos, nowNanos);
+    }
+  }
+
+  private void exclude(NodeId worker, String reason, long waitedNanos, long nowNanos) {
+    Duration pause = Duration.ofNanos(replicas.pause(worker, waitedNanos, nowNanos));
     effects.add(new MasterCore.Excluded(worker, pause, reason));
   }
 
@@ -228,11 +272,12 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     return counts;
   }
 
+  private boolean hasAllResults() {
+    return phase == Phase.HOLDING && assignments.done() == options.shards();
+  }
+
   private void gatherIfReady(long nowNanos) {
-    if (phase != Phase.HOLDING
-        || assignments.done() < options.shards()
-        || !replicas.copying().isEmpty()
-        || !isAvailable(own, nowNanos)) {
+    if (!hasAllResults() || !replicas.copying().isEmpty() || !isAvailable(own, nowNanos)) {
       return;
     }
     List<NodeId> all = present(nowNanos);
@@ -260,6 +305,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
       return;
     }
     if (answer.blame().isEmpty()) {
+      ownTotalNanos = member.equals(own) ? nowNanos : ownTotalNanos;
       commitIfReady(nowNanos);
       return;
     }
@@ -270,12 +316,24 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     NodeId culprit = isOtherEnd ? blame.culprit() : member;
     String reason = "the exchange failed on " + member + ": " + blame.reason();
     if (!culprit.equals(own)) {
-      exclude(culprit, reason, nowNanos);
+      exclude(culprit, reason, 0, nowNanos);
     }
     if (isNeeded(member)) {
       repeat(reason);
     } else {
       drop(member, reason, nowNanos);
+    }
+  }
+
+  /** The own replica has the total, so the step needs no member that hangs in the exchange. */
+  private void dropLateMembers(long nowNanos) {
+    long lagNanos = nowNanos - ownTotalNanos;
+    if (ReplicaLagMonitor.isTooLate(options.limits(), lagNanos, workNanos(nowNanos) - lagNanos)) {
+      String reason = "it is late in the exchange; check its link and its device";
+      awaited.forEach(member -> exclude(member, reason, lagNanos, nowNanos));
+      members.removeAll(awaited);
+      awaited.clear();
+      commitIfReady(nowNanos);
     }
   }
 
@@ -298,6 +356,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
             tally.loss().weight()));
     stepped(tally.stats(state.step(), 0, 0, workers, nowNanos));
     hasCommitted = true;
+    copyWait.stepped(nowNanos - tally.beganNanos());
     advance(stampAfter(state.step() + 1), nowNanos);
     members.forEach(member -> replicas.holds(member, stamp));
     beginRound();
@@ -316,6 +375,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     repetition = "";
     failures = new int[0];
     tally = new StepTally(nowNanos);
+    copyWait.restart();
     assignments.nextStep();
     suspensions.reduced();
   }
@@ -423,9 +483,22 @@ final class ReplicaScheduler extends TrainingStepScheduler {
 
   @Override
   void tick(long nowNanos, int workers) {
+    boolean awaitsJoiners = hasAllResults() && !replicas.copying().isEmpty();
+    copyWait.observe(awaitsJoiners || phase == Phase.ADOPTING, replicas.copying().size(), nowNanos);
+    if (phase == Phase.ADOPTING && !replicas.copying().contains(own)) {
+      chooseSource(nowNanos);
+    } else if (awaitsJoiners
+        && copyWait.isOverdue(workNanos(nowNanos), present(nowNanos).size() < 2)) {
+      abandonCopies(nowNanos);
+    } else if (phase == Phase.GATHERING && !awaited.contains(own)) {
+      dropLateMembers(nowNanos);
+    }
+    if (isOver()) {
+      return;
+    }
     if (workers == 0) {
       begin(nowNanos);
-    } else if (nowNanos - tally.beganNanos() > options.limits().stepTimeout().toNanos()) {
+    } else if (workNanos(nowNanos) > options.limits().stepTimeout().toNanos()) {
       String limit = " took more than " + options.limits().stepTimeout();
       abort("step " + state.step() + limit + ", still " + delay() + timeOutAdvice());
     } else {
@@ -434,9 +507,18 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     }
   }
 
+  /** The time of the present step, without its waits for copies. */
+  private long workNanos(long nowNanos) {
+    return nowNanos - tally.beganNanos() - copyWait.waitedNanos();
+  }
+
   private String delay() {
     if (phase == Phase.GATHERING) {
       return "waiting for the total on " + awaited + repetition;
+    }
+    if (phase == Phase.ADOPTING) {
+      return "waiting for the newer state of "
+          + ahead().map(its -> its.getKey().value()).orElse("a lost worker");
     }
     return replicas.copying().isEmpty()
         ? "missing: " + assignments.culprits() + repetition

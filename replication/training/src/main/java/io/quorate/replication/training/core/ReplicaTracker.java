@@ -14,6 +14,10 @@ import java.util.TreeMap;
 final class ReplicaTracker {
   private static final long FIRST_PAUSE_NANOS = 1_000_000_000L;
   private static final int MAX_DOUBLINGS = 8;
+  private static final long LONGEST_PAUSE_NANOS = FIRST_PAUSE_NANOS << MAX_DOUBLINGS;
+
+  /** A worker that has delayed the others pauses for at least this multiple of the delay. */
+  private static final int PAUSE_PER_WAIT = 4;
 
   /** A failure that follows a pause after this time counts as the first again. */
   private static final long PROBATION_NANOS = 300_000_000_000L;
@@ -40,12 +44,18 @@ final class ReplicaTracker {
     states.remove(worker);
   }
 
-  /** The replica with the most steps among those that are ahead of {@code state}. */
-  Optional<Map.Entry<NodeId, ReplicaStamp>> ahead(ReplicaStamp state, long lastStep) {
+  /**
+   * The replica with the most steps among those that are ahead of {@code state}; among equals, one
+   * that is {@code active}.
+   */
+  Optional<Map.Entry<NodeId, ReplicaStamp>> ahead(
+      ReplicaStamp state, long lastStep, Set<NodeId> active) {
     return states.entrySet().stream()
         .filter(its -> its.getValue().mayReplace(state))
         .filter(its -> its.getValue().step() > state.step() && its.getValue().step() <= lastStep)
-        .max(Comparator.comparingLong(its -> its.getValue().step()));
+        .max(
+            Comparator.<Map.Entry<NodeId, ReplicaStamp>>comparingLong(its -> its.getValue().step())
+                .thenComparing(its -> active.contains(its.getKey())));
   }
 
   void begin(MasterCore.CopyState copy) {
@@ -66,13 +76,22 @@ final class ReplicaTracker {
     return copies.keySet();
   }
 
-  /** Excludes {@code worker} for a pause that doubles with each failure, and returns its length. */
-  long pause(NodeId worker, long nowNanos) {
+  /**
+   * Excludes {@code worker} for a pause that doubles with each failure, and returns its length.
+   *
+   * @param waitedNanos the time for which the others have waited in vain
+   */
+  long pause(NodeId worker, long waitedNanos, long nowNanos) {
     pauses.values().removeIf(old -> nowNanos - old.endNanos > PROBATION_NANOS);
     Pause last = pauses.get(worker);
     int doublings = last == null ? 0 : Math.min(MAX_DOUBLINGS, last.doublings + 1);
-    pauses.put(worker, new Pause(doublings, nowNanos + (FIRST_PAUSE_NANOS << doublings)));
-    return FIRST_PAUSE_NANOS << doublings;
+    long firstNanos = Math.max(FIRST_PAUSE_NANOS, PAUSE_PER_WAIT * waitedNanos);
+    long nanos =
+        firstNanos > LONGEST_PAUSE_NANOS
+            ? firstNanos
+            : Math.min(firstNanos << doublings, LONGEST_PAUSE_NANOS);
+    pauses.put(worker, new Pause(doublings, nowNanos + nanos));
+    return nanos;
   }
 
   boolean isPaused(NodeId worker, long nowNanos) {

@@ -21,7 +21,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +31,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The master's own worker runs only beside another node's, except in a cluster of one member. So
  * one node alone trains no run that the others contradict, or whose checkpoints would get no copy.
+ *
+ * <p>Each step of a job of replicas needs the replica of the master's node. So a node resigns if
+ * its replica is busy when the node is elected, or lags later.
  */
 final class JobRoleRunner {
   private static final Logger log = LoggerFactory.getLogger(JobRoleRunner.class);
@@ -44,6 +46,8 @@ final class JobRoleRunner {
 
   /** The longest wait of a closing node for a write to the record. */
   static final long RECORD_NANOS = 2_000_000_000L;
+
+  private static final long WARNING_NANOS = 60_000_000_000L;
 
   /** The attempt in which this node takes part. */
   record Attempt(String job, long number, JobState.Plan plan, RunData<?> data) {}
@@ -79,6 +83,9 @@ final class JobRoleRunner {
 
   /** The token of the newest election result; empty if this node does not lead. */
   private OptionalLong token = OptionalLong.empty();
+
+  /** The time of the last warning about a handover. */
+  private OptionalLong warnedNanos = OptionalLong.empty();
 
   /** The end of the last change of the role. */
   private CompletableFuture<?> changed = CompletableFuture.completedFuture(null);
@@ -198,12 +205,44 @@ final class JobRoleRunner {
     if (scope.isClosed()) {
       return CompletableFuture.completedFuture(null);
     }
-    Executor users = environment.callbackExecutor();
     CompletableFuture<Void> running =
         term.isPresent()
-            ? scope.blocking(users, () -> openMaster(term.getAsLong())).thenAccept(this::lead)
+            ? startMasterIfFree(term.getAsLong())
             : startWorker(this::leader, Optional.empty());
     return running.thenRun(() -> started.complete(null));
+  }
+
+  private CompletableFuture<Void> startMasterIfFree(long term) {
+    if (session.isEmpty() || ledger.isOnlyMember()) {
+      return startMaster(term);
+    }
+    CompletableFuture<Void> free = session.get().free();
+    return within(scope, session.get().patienceNanos(), free)
+        .thenCompose(waited -> {
+          if (free.isDone() && !scope.isClosed()) {
+            return startMaster(term);
+          }
+          handOver(term, "its replica is still within an earlier call");
+          return CompletableFuture.allOf();
+        });
+  }
+
+  private CompletableFuture<Void> startMaster(long term) {
+    return scope
+        .blocking(environment.callbackExecutor(), () -> openMaster(term))
+        .thenAccept(master -> lead(term, master));
+  }
+
+  private void handOver(long term, String reason) {
+    if (!scope.isClosed() && token.equals(OptionalLong.of(term))) {
+      // While all replicas are busy, the nodes are elected in turn.
+      long nowNanos = scope.nowNanos();
+      if (warnedNanos.isEmpty() || nowNanos - warnedNanos.getAsLong() > WARNING_NANOS) {
+        warnedNanos = OptionalLong.of(nowNanos);
+        log.warn("node lets another one lead job={} reason={}", attempt.job, reason);
+      }
+      BackgroundFailureLogger.watch(scope, "resign", election.orElseThrow().resign());
+    }
   }
 
   private Leading openMaster(long term) {
@@ -221,8 +260,11 @@ final class JobRoleRunner {
         new CompletableFuture<>());
   }
 
-  private void lead(Leading master) {
+  private void lead(long term, Leading master) {
     leading = Optional.of(master);
+    scope.then(
+        master.driver.lagging(),
+        (done, never) -> handOver(term, "the steps wait for its replica; check its device"));
     master.driver.host().listen(() -> scope.execute(this::adjustOwnWorker));
     scope.execute(this::adjustOwnWorker);
     scope.then(

@@ -90,6 +90,8 @@ public final class MasterDriver {
   /** Completes once the core exists and the endpoint is open. */
   private final CompletableFuture<Void> leading = new CompletableFuture<>();
 
+  private final CompletableFuture<Void> lagging = new CompletableFuture<>();
+
   private long lastRequest;
   private volatile long stepsDone;
   private Optional<MasterCore.Completed> completed = Optional.empty();
@@ -144,6 +146,7 @@ public final class MasterDriver {
                     new ReplicaModelReader(own, showsModels, reporter::tell),
                     this::nowNanos,
                     this::stepIfLeading));
+    replicas.ifPresent(own -> own.diverged().whenComplete((reason, never) -> diverged(reason)));
     this.checkpoints = new CheckpointRequestHandler(environment, loop, saver, plan.optimizer());
     this.plan = plan;
     this.best =
@@ -186,6 +189,11 @@ public final class MasterDriver {
 
   WorkerHost host() {
     return host;
+  }
+
+  /** Completes if another node should lead, because the job waits for this node's replica. */
+  CompletableFuture<Void> lagging() {
+    return lagging;
   }
 
   TrainingMaster view() {
@@ -369,6 +377,10 @@ public final class MasterDriver {
     step(new MasterCore.Tick(nowNanos()));
     if (channel != null) {
       replicas.ifPresent(ReplicaStepDriver::tick);
+      // A successor would not know that the job was asked to end.
+      if (!finishing && replicas.filter(ReplicaStepDriver::lags).isPresent()) {
+        lagging.complete(null);
+      }
       timer = loop.schedule(TICK_NANOS, this::tick);
     }
   }
@@ -451,11 +463,8 @@ public final class MasterDriver {
     } else if (effect instanceof MasterCore.Completed completed) {
       complete(completed);
     } else if (effect instanceof MasterCore.Aborted aborted) {
-      log.error("training failed job={} reason={}", options.job(), aborted.reason());
-      refuseRequests();
       stepOnLoop(new MasterCore.Settled(nowNanos()));
-      reporter.afterAll(
-          () -> report.completeExceptionally(new TrainingException(aborted.reason())));
+      fail(aborted.reason());
     } else if (effect instanceof MasterCore.Dismissed) {
       dismissed = true;
       reportIfDone();
@@ -471,6 +480,18 @@ public final class MasterDriver {
       reporter.tell(effect);
     }
     suspension.observe(effect);
+  }
+
+  private void diverged(String reason) {
+    if (!stopped) {
+      fail(reason);
+    }
+  }
+
+  private void fail(String reason) {
+    log.error("training failed job={} reason={}", options.job(), reason);
+    refuseRequests();
+    reporter.afterAll(() -> report.completeExceptionally(new TrainingException(reason)));
   }
 
   private void refuseRequests() {

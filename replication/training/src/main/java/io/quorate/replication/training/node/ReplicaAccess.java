@@ -22,6 +22,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,6 +60,9 @@ final class ReplicaAccess {
 
   private boolean closed;
 
+  /** The failure of a {@link #step}, after which all calls are refused. */
+  private Optional<Throwable> failedStep = Optional.empty();
+
   ReplicaAccess(Environment environment, Scope scope, String job, Replica<?> replica) {
     this.environment = environment;
     this.scope = scope;
@@ -93,15 +97,53 @@ final class ReplicaAccess {
 
   /** As {@link #inTurn}, for work after whose failure the state or a sum is unknown. */
   CompletableFuture<Void> change(Consumer<Replica<?>> work) {
+    return change(work, this::noteBroken);
+  }
+
+  /**
+   * As {@link #change}, for a step. A model that diverges fails on every node, so the replica
+   * counts as broken only after {@link #confirmFailedStep}.
+   */
+  CompletableFuture<Void> step(Consumer<Replica<?>> work) {
+    return change(work, this::noteFailedStep);
+  }
+
+  private synchronized void noteFailedStep(Throwable cause) {
+    failedStep = Optional.of(cause);
+  }
+
+  /** The job continues elsewhere, so the failure of a step, if any, is particular to this node. */
+  void confirmFailedStep() {
+    Optional<Throwable> cause;
+    synchronized (this) {
+      cause = failedStep;
+    }
+    cause.ifPresent(this::noteBroken);
+  }
+
+  /** Returns whether a failure has left the state unknown. */
+  synchronized boolean hasFailed() {
+    return broken.isDone() || failedStep.isPresent();
+  }
+
+  private CompletableFuture<Void> change(Consumer<Replica<?>> work, Consumer<Throwable> onFailure) {
     return inTurn(() -> {
       try {
         work.accept(replica);
         return null;
       } catch (RuntimeException | OutOfMemoryError | LinkageError | AssertionError e) {
-        noteBroken(e);
+        onFailure.accept(e);
         throw e;
       }
     });
+  }
+
+  /** Completes when each thread has ended its earlier calls. */
+  CompletableFuture<Void> probe() {
+    return CompletableFuture.allOf(
+        Stream.concat(Stream.of(thread), bucketThreads.stream())
+            .map(each -> scope.blocking(each, () -> null))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
   /** Runs work on vectors and buckets beside other calls. */
@@ -156,8 +198,8 @@ final class ReplicaAccess {
   }
 
   private synchronized void enter() {
-    if (closed || broken.isDone()) {
-      throw new RefusedException(closed ? "the job has ended" : "the replica is broken");
+    if (closed || hasFailed()) {
+      throw new RefusedException(closed ? "the job has ended" : "the replica has failed");
     }
     uses++;
   }

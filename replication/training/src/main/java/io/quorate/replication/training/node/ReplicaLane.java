@@ -24,6 +24,9 @@ import java.util.function.Consumer;
 /**
  * The lane of a worker in a job of replicas. It reads the batch that it expects next while the
  * replica computes, and leaves each gradient in the replica's memory.
+ *
+ * <p>While the replica is within an obsolete call, the lane follows the master but requests no
+ * work.
  */
 final class ReplicaLane<B> extends WorkerLane {
   /** A shard of a step, under the data of one join. */
@@ -48,6 +51,12 @@ final class ReplicaLane<B> extends WorkerLane {
   private CompletableFuture<Batch<B>> prefetched;
   private volatile String lastBatch = "none";
 
+  /** Completes when the master no longer wants the present work. */
+  private CompletableFuture<Void> cancelled = new CompletableFuture<>();
+
+  /** Completes when the calls of earlier lanes and of cancelled work have returned. */
+  private CompletableFuture<Void> free;
+
   ReplicaLane(
       Environment environment,
       Scope loop,
@@ -59,6 +68,7 @@ final class ReplicaLane<B> extends WorkerLane {
     this.replica = model.replica();
     this.batches = model.batches();
     this.session = session;
+    this.free = session.free();
     this.dataThread = environment.blockingExecutor("training-batch-" + link.options().job());
   }
 
@@ -68,10 +78,40 @@ final class ReplicaLane<B> extends WorkerLane {
   }
 
   @Override
+  CompletableFuture<TrainingMessage> poll(Optional<MasterLink.EarlyPoll> sent) {
+    if (free.isDone()) {
+      return super.poll(sent);
+    }
+    CompletableFuture<Void> paused = new CompletableFuture<>();
+    loop.schedule(heartbeatNanos(), () -> paused.complete(null));
+    return free.applyToEitherAsync(paused, either -> free.isDone(), loop)
+        .thenCompose(isFree ->
+            isFree || isStopped()
+                ? CompletableFuture.completedFuture(new TrainingMessage.Idle())
+                : heartbeat());
+  }
+
+  /** Any work of the master's term serves as a sign of life. */
+  private CompletableFuture<TrainingMessage> heartbeat() {
+    return link.ask(new TrainingMessage.Busy(new Work(link.term(), 0, 0, 0, 0)))
+        .thenApply(answer ->
+            answer instanceof TrainingMessage.Stale || answer instanceof TrainingMessage.Taken
+                ? new TrainingMessage.Idle()
+                : answer);
+  }
+
+  @Override
+  void cancel() {
+    super.cancel();
+    cancelled.complete(null);
+  }
+
+  @Override
   CompletableFuture<Void> perform(TrainingMessage.Task task, Optional<ByteArraySlice> parameters) {
     Work work = task.work();
     PeerMessage.Round id = new PeerMessage.Round(work.term(), work.step(), task.round());
     lastBatch = "none";
+    cancelled = new CompletableFuture<>();
     return batch(new Position(link.joins(), work.step(), work.shard()))
         .handle((batch, failure) ->
             failure == null
@@ -135,21 +175,30 @@ final class ReplicaLane<B> extends WorkerLane {
           return new Computed(loss, access.hold(gradient.sum()));
         });
     prefetchAfter(work);
-    return computed
-        .handle((result, failure) -> {
-          if (failure == null) {
-            return report(work, round, result);
+    CompletableFuture<Void> ended =
+        computed
+            .handle((result, failure) -> {
+              if (failure == null) {
+                return report(work, round, result);
+              }
+              lastBatch =
+                  ShardComputer.batchCall(batch.epoch, batch.step, work.shard(), options.shards());
+              return failed(work, failure);
+            })
+            .thenCompose(done -> done);
+    return CompletableFuture.anyOf(computed.exceptionally(reportedAbove -> null), cancelled)
+        .thenCompose(first -> {
+          if (computed.isDone()) {
+            return ended;
           }
-          lastBatch =
-              ShardComputer.batchCall(batch.epoch, batch.step, work.shard(), options.shards());
-          return failed(work, failure);
-        })
-        .thenCompose(done -> done);
+          free = session.free();
+          return CompletableFuture.allOf();
+        });
   }
 
-  /** A broken replica is no failure of the shard, and its worker is about to leave. */
+  /** A failed replica is no failure of the shard: its worker or the whole job is about to end. */
   private CompletableFuture<Void> failed(Work work, Throwable failure) {
-    if (session.broken().isDone()) {
+    if (session.access().hasFailed()) {
       return CompletableFuture.failedFuture(failure);
     }
     return isCurrent(work)

@@ -65,6 +65,9 @@ public final class ReplicaSession {
   /** Completes when the replica has taken the last committed step. */
   private CompletableFuture<Void> applied = CompletableFuture.allOf();
 
+  /** The last result of {@link #free}. */
+  private CompletableFuture<Void> free = CompletableFuture.allOf();
+
   /** The term of the joined master; -1 for none. */
   private long term = -1;
 
@@ -111,6 +114,22 @@ public final class ReplicaSession {
   /** Completes with the failure that has made the replica unusable. Thread-safe. */
   CompletableFuture<Throwable> broken() {
     return access.broken();
+  }
+
+  /** Completes when the replica's running calls have returned, and never fails. Thread-safe. */
+  CompletableFuture<Void> free() {
+    return scope
+        .call(() -> {
+          // Probes must not pile up behind a call that hangs.
+          free = free.isDone() ? access.probe() : free;
+          return free;
+        })
+        .exceptionally(refused -> null);
+  }
+
+  /** The time after which a busy replica counts as absent. Thread-safe. */
+  long patienceNanos() {
+    return options.limits().workerTimeout().toNanos();
   }
 
   /** Completes once the replica is no longer used. Thread-safe. */
@@ -182,10 +201,6 @@ public final class ReplicaSession {
     return enterNow(id);
   }
 
-  private long patienceNanos() {
-    return options.limits().workerTimeout().toNanos();
-  }
-
   private CompletableFuture<ReplicaRound> enterNow(PeerMessage.Round id) {
     if (id.term() != term
         || id.step() != stamp.step()
@@ -251,9 +266,9 @@ public final class ReplicaSession {
         .thenCompose(own -> caughtUp().thenCompose(ready -> own.exchange(roster)));
   }
 
-  /** Completes when the replica has taken the last committed step, or has failed in it. */
-  CompletableFuture<Void> settled() {
-    return applied.exceptionally(reportedAsBroken -> null);
+  /** Completes when the replica has taken the last committed step, or fails with that step. */
+  CompletableFuture<Void> applied() {
+    return applied;
   }
 
   /** Keeps totals from piling up behind a slow gradient that no longer counts. */
@@ -285,11 +300,20 @@ public final class ReplicaSession {
     CompletableFuture<Integer> checksum =
         commit.checksum() == 0 ? CompletableFuture.completedFuture(0) : checksum();
     ReplicaAccess.Vector total = round.get().takeTotal();
-    applied = access.change(replica -> apply(replica, total, commit));
     generation++;
     endRound();
     setStamp(next.get());
+    applied =
+        access
+            .step(replica -> apply(replica, total, commit))
+            .whenComplete(
+                (done, failure) -> Optional.ofNullable(failure).ifPresent(_ -> discardState()));
     return applied.thenCompose(done -> checksum);
+  }
+
+  private void discardState() {
+    endRound();
+    setStamp(ReplicaStamp.NONE);
   }
 
   private static void apply(
@@ -339,6 +363,7 @@ public final class ReplicaSession {
 
   /** Replaces the state with {@code count} vectors, or leaves it as it is if one of them fails. */
   CompletableFuture<Void> restore(ReplicaStamp next, int count, Filler filler) {
+    access.confirmFailedStep();
     endRound();
     long own = ++generation;
     List<ReplicaAccess.Vector> vectors = new ArrayList<>();

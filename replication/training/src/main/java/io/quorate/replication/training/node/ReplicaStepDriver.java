@@ -14,11 +14,13 @@ import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.OptimizerTuning;
 import io.quorate.replication.training.core.PeerMessage;
+import io.quorate.replication.training.core.ReplicaLagMonitor;
 import io.quorate.replication.training.core.ReplicaMessage;
 import io.quorate.replication.training.core.ReplicaStamp;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingState;
 import io.quorate.replication.training.optimizer.OptimizerCodec;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -36,8 +38,22 @@ import org.slf4j.LoggerFactory;
 final class ReplicaStepDriver {
   private static final Logger log = LoggerFactory.getLogger(ReplicaStepDriver.class);
 
+  /** The worker time-outs for which a master whose replica has failed awaits the other members. */
+  private static final int VERDICT_TIMEOUTS = 5;
+
   /** The encoded optimizer of one step. */
   private record Settings(long step, OptimizerTuning tuning, CompletableFuture<byte[]> bytes) {}
+
+  /** A task of all members: that of this node, and the first success of another member. */
+  private record Race(CompletableFuture<?> own, CompletableFuture<Void> other) {
+    static Race of(CompletableFuture<?> own) {
+      return new Race(own, new CompletableFuture<>());
+    }
+
+    boolean isLost() {
+      return other.isDone() && !own.isDone();
+    }
+  }
 
   private final Scope scope;
   private final NodeId self;
@@ -66,6 +82,17 @@ final class ReplicaStepDriver {
   private Optional<Settings> settings = Optional.empty();
 
   private CompletableFuture<TrainingReport> result;
+  private ReplicaLagMonitor lag;
+
+  /** The last exchange, and the step of the last commit. */
+  private Race exchange = Race.of(CompletableFuture.allOf());
+
+  private Race update = exchange;
+
+  /** Completes once the own replica has taken the last step, or is known to be broken. */
+  private CompletableFuture<Void> judged = CompletableFuture.allOf();
+
+  private final CompletableFuture<String> diverged = new CompletableFuture<>();
 
   ReplicaStepDriver(
       Scope scope,
@@ -122,6 +149,19 @@ final class ReplicaStepDriver {
   void open(TrainingRequestSender opened) {
     sender = opened;
     schedule = new CheckpointSchedule(clock.getAsLong());
+    lag = new ReplicaLagMonitor(plan.options().limits(), clock.getAsLong());
+  }
+
+  /** Completes with the reason if a step has failed on this replica and succeeded on no other. */
+  CompletableFuture<String> diverged() {
+    return diverged;
+  }
+
+  /** Returns whether the job waits too long for this node's replica. Called on every tick. */
+  boolean lags() {
+    boolean hasSettings = settings.filter(own -> own.bytes.isDone()).isPresent();
+    boolean waits = result == null ? exchange.isLost() && hasSettings : update.isLost();
+    return lag.observe(waits, clock.getAsLong());
   }
 
   /** Requests a checkpoint if its time has come. */
@@ -186,18 +226,26 @@ final class ReplicaStepDriver {
     sender.meet(roster.members());
     prepareSettings(roster.round().step(), roster.next().tuning());
     // Other replicas drop out if they lag, but each step needs this one.
-    CompletableFuture<?> own =
-        CompletableFuture.allOf(settings.orElseThrow().bytes, session.settled());
+    CompletableFuture<Optional<ReplicaMessage.Blame>> own =
+        CompletableFuture.allOf(
+                settings.orElseThrow().bytes, session.applied().exceptionally(judged -> null))
+            .thenCompose(known -> order(self, roster));
+    Race race = Race.of(own);
+    exchange = race;
     for (PeerMessage.Member member : roster.members()) {
       NodeId id = member.id();
       // The round cannot be committed without the answer of this node, which awaits the settings.
-      (id.equals(self) ? own.thenCompose(known -> order(id, roster)) : order(id, roster))
-          .whenComplete((blame, failure) ->
-              core.accept(
-                  failure == null
-                      ? new MasterCore.RosterAnswered(number, id, blame, clock.getAsLong())
-                      : new MasterCore.ReduceFailed(
-                          number, FailureInspector.text(FailureInspector.cause(failure)))));
+      (id.equals(self) ? own : order(id, roster))
+          .whenComplete((blame, failure) -> {
+            if (failure == null && blame.isEmpty()) {
+              race.other.complete(null);
+            }
+            core.accept(
+                failure == null
+                    ? new MasterCore.RosterAnswered(number, id, blame, clock.getAsLong())
+                    : new MasterCore.ReduceFailed(
+                        number, FailureInspector.text(FailureInspector.cause(failure))));
+          });
     }
   }
 
@@ -245,16 +293,42 @@ final class ReplicaStepDriver {
       isComparing = true;
       own.whenComplete((checksum, failure) -> isComparing = false);
     }
-    for (NodeId member : order.members()) {
-      if (!member.equals(self)) {
-        sender
-            .askPatiently(member, commit.encode())
-            .whenComplete((answer, failure) -> confirmed(member, commit, answer, own));
-      }
-    }
+    lag.committed();
+    Race race = Race.of(session.applied());
+    update = race;
+    List<CompletableFuture<TrainingMessage>> answers =
+        order.members().stream()
+            .filter(member -> !member.equals(self))
+            .map(member ->
+                sender
+                    .askPatiently(member, commit.encode())
+                    .whenComplete(
+                        (answer, failure) -> confirmed(member, commit, answer, own, race)))
+            .toList();
+    judged =
+        race.own
+            .thenRun(() -> {})
+            .exceptionallyCompose(failure -> judge(present.step, failure, race, answers));
     if (present.step + 1 < plan.run().steps()) {
       prepareSettings(present.step + 1, present.tuning);
     }
+  }
+
+  /** The own replica has failed in a step. It is broken if another one has taken that step. */
+  private CompletableFuture<Void> judge(
+      long step, Throwable failure, Race race, List<CompletableFuture<TrainingMessage>> answers) {
+    CompletableFuture<?> known =
+        CompletableFuture.anyOf(
+            race.other, CompletableFuture.allOf(answers.toArray(CompletableFuture<?>[]::new)));
+    return JobRoleRunner.within(scope, VERDICT_TIMEOUTS * session.patienceNanos(), known)
+        .thenRun(() -> {
+          if (race.other.isDone()) {
+            session.access().confirmFailedStep();
+          } else if (!session.broken().isDone()) {
+            String cause = FailureInspector.text(FailureInspector.cause(failure));
+            diverged.complete("step " + step + ": " + cause);
+          }
+        });
   }
 
   /** Handles the {@code answer} to a commit, which is null if there was none. */
@@ -262,12 +336,20 @@ final class ReplicaStepDriver {
       NodeId member,
       PeerMessage.Commit commit,
       TrainingMessage answer,
-      CompletableFuture<Integer> ownChecksum) {
+      CompletableFuture<Integer> ownChecksum,
+      Race race) {
     if (!(answer instanceof ReplicaMessage.Applied(int checksum))) {
       log.debug("commit not confirmed worker={} answer={}", member, answer);
-      core.accept(new MasterCore.Outdated(member, clock.getAsLong()));
+      // A replica that has failed leaves the job at the order to copy, so the own step comes first.
+      CompletableFuture<?> taken = answer == null ? CompletableFuture.allOf() : race.own;
+      taken.whenComplete((done, failure) -> {
+        if (failure == null) {
+          core.accept(new MasterCore.Outdated(member, clock.getAsLong()));
+        }
+      });
       return;
     }
+    race.other.complete(null);
     ownChecksum.whenComplete((own, failure) -> {
       if (failure == null && own != 0 && checksum != 0 && own != checksum) {
         log.warn(
@@ -296,7 +378,12 @@ final class ReplicaStepDriver {
 
   /** The report of a job that is {@linkplain #complete complete}, after its last model. */
   CompletableFuture<TrainingReport> report(Optional<String> unsaved) {
-    return result.thenCombine(
+    CompletableFuture<TrainingReport> last =
+        judged.thenCompose(known ->
+            diverged.isDone()
+                ? CompletableFuture.failedFuture(new TrainingException(diverged.resultNow()))
+                : result);
+    return last.thenCombine(
         models.idle(),
         (own, shown) -> new TrainingReport(own.steps(), own.parameters(), own.digest(), unsaved));
   }

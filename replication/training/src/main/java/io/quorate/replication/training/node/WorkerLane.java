@@ -66,6 +66,21 @@ abstract sealed class WorkerLane permits ArrayLane, ReplicaLane {
   /** The call of {@link BatchSource#batch} that returns the rows of the last gradient. */
   abstract String lastBatch();
 
+  /** Requests the next task. */
+  CompletableFuture<TrainingMessage> poll(Optional<MasterLink.EarlyPoll> sent) {
+    return link.poll(lane, sent);
+  }
+
+  /** The master no longer wants the present work. */
+  void cancel() {
+    current = Optional.empty();
+  }
+
+  /** The time between two signs of life of a lane that does not poll. */
+  final long heartbeatNanos() {
+    return link.options().limits().workerTimeout().toNanos() / 4;
+  }
+
   final void begin() {
     if (stopped) {
       return;
@@ -73,7 +88,7 @@ abstract sealed class WorkerLane permits ArrayLane, ReplicaLane {
     Optional<MasterLink.EarlyPoll> sent = early;
     early = Optional.empty();
     FutureCombinators.begun(
-            () -> link.joined().thenCompose(joined -> link.poll(lane, sent)).thenCompose(this::act))
+            () -> link.joined().thenCompose(joined -> poll(sent)).thenCompose(this::act))
         .whenComplete((outcome, failure) -> next(failure));
   }
 
@@ -174,9 +189,8 @@ abstract sealed class WorkerLane permits ArrayLane, ReplicaLane {
 
   /** Tells the master that this worker is alive until the turn ends; learns of obsolete work. */
   private void keepAlive(Work work, long turn) {
-    long period = link.options().limits().workerTimeout().toNanos() / 4;
     loop.schedule(
-        period,
+        heartbeatNanos(),
         () -> {
           if (turn == turns && !stopped) {
             link.ask(new TrainingMessage.Busy(work))
@@ -184,7 +198,7 @@ abstract sealed class WorkerLane permits ArrayLane, ReplicaLane {
                   if (answer instanceof TrainingMessage.Finished) {
                     ending.accept(Optional.empty());
                   } else if (isOver(answer) && isCurrent(work)) {
-                    current = Optional.empty();
+                    cancel();
                   } else if (failure != null) {
                     lookForMaster(work);
                   }
@@ -206,7 +220,7 @@ abstract sealed class WorkerLane permits ArrayLane, ReplicaLane {
     link.joined()
         .thenRun(() -> {
           if (link.term() != work.term() && isCurrent(work)) {
-            current = Optional.empty();
+            cancel();
           }
         });
   }
