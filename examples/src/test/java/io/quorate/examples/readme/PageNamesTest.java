@@ -31,6 +31,7 @@ class PageNamesTest {
           "lockAtLeastFor",
           "lockAtMostFor",
           "mavenLocal",
+          "nn.MultiheadAttention",
           "replaceConfiguration",
           "serverAuth",
           "trainParam");
