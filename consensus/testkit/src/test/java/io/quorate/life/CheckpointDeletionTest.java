@@ -95,6 +95,23 @@ class CheckpointDeletionTest {
   }
 
   @Test
+  void a_pin_that_only_the_archive_has_prevents_a_deletion() throws IOException {
+    CheckpointArchive archive = new MapArchive();
+    CheckpointStore former =
+        CheckpointStore.open(shop.cluster("n2").environment(), CheckpointOptions.in("b"), archive);
+    CheckpointId id = save(former, 1);
+    shop.await(former.pin(id));
+    shop.await(former.whenArchived());
+    CheckpointStore store =
+        CheckpointStore.open(shop.cluster("n1"), "a", CheckpointOptions.defaults(), archive);
+
+    assertThatThrownBy(() -> shop.await(store.delete(id))).hasMessageContaining("pinned");
+    shop.await(store.unpin(id));
+    shop.await(store.delete(id));
+    assertThat(archive.list()).isEmpty();
+  }
+
+  @Test
   void all_nodes_may_delete_at_once_and_the_id_is_not_used_again() {
     CheckpointId id = save(store("n1"), 1);
     NODES.stream().map(node -> store(node).delete(id)).toList().forEach(shop::await);

@@ -5,16 +5,17 @@ import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.ShardInfo;
 import io.quorate.replication.checkpoint.ShardSource;
 import java.io.ByteArrayOutputStream;
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** An archive in memory, for checkpoints with one shard. */
+/** An archive in memory. */
 final class MapArchive implements CheckpointArchive {
   private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
-  private final Map<CheckpointId, byte[]> shards = new TreeMap<>();
+  private final Map<String, byte[]> shards = new TreeMap<>();
 
   boolean forbidsDeletions;
 
@@ -37,7 +38,7 @@ final class MapArchive implements CheckpointArchive {
     if (failingWrites-- > 0) {
       throw new IOException("503 Slow Down");
     }
-    shards.put(id, out.toByteArray());
+    shards.put(id + "/" + shard.name(), out.toByteArray());
   }
 
   @Override
@@ -52,7 +53,11 @@ final class MapArchive implements CheckpointArchive {
 
   @Override
   public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
-    out.write(shards.get(id));
+    byte[] bytes = shards.get(id + "/" + shard.name());
+    if (bytes == null) {
+      throw new FileNotFoundException(shard.name());
+    }
+    out.write(bytes);
   }
 
   @Override
@@ -61,6 +66,6 @@ final class MapArchive implements CheckpointArchive {
       throw new IOException("403 Access Denied");
     }
     manifests.remove(id);
-    shards.remove(id);
+    shards.keySet().removeIf(name -> name.startsWith(id + "/"));
   }
 }

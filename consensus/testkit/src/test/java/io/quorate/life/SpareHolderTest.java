@@ -17,6 +17,7 @@ import io.quorate.replication.training.TrainingException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -289,6 +290,23 @@ class SpareHolderTest {
     closeTrainers(TRAINERS);
 
     assertThat(shop.simulation.nowNanos() - beganNanos).isGreaterThan(60_000_000_000L);
+    assertThat(VOTERS.stream().flatMap(this::filesOn)).anyMatch(path -> path.endsWith("manifest"));
+  }
+
+  @Test
+  void another_voter_takes_the_model_if_the_first_receiver_fails_during_the_copy() {
+    job.parameters = 200_000;
+    job.train(TRAINERS, 1);
+    VOTERS.forEach(node -> shop.simulation.network().bandwidth(NodeId.of(node), 1_000_000));
+    TRAINERS.forEach(node -> shop.node(node).closeGradually());
+    TRAINERS.forEach(node -> shop.node(node).stop());
+    Predicate<String> receives = node -> filesOn(node).anyMatch(path -> path.contains("shard-"));
+    shop.simulation.runUntil(() -> VOTERS.stream().anyMatch(receives), Duration.ofMinutes(1));
+    shop.node(VOTERS.stream().filter(receives).findFirst().orElseThrow()).disk().freeBytes(0);
+    shop.simulation.runUntil(
+        () -> TRAINERS.stream().noneMatch(node -> shop.node(node).isRunning()),
+        Duration.ofMinutes(5));
+
     assertThat(VOTERS.stream().flatMap(this::filesOn)).anyMatch(path -> path.endsWith("manifest"));
   }
 

@@ -31,11 +31,15 @@ final class ArchiveCheckpointIndex {
   /** Each failure may take as long as the archive's time-out, and uploads wait meanwhile. */
   private static final int MAX_FAILURES = 3;
 
+  /** The pins of other nodes that are read again after each upload. */
+  private static final int MAX_REREAD_PINS = 16;
+
   /** Not a possible name of a job. */
   private static final String UNREADABLE = " ";
 
   private final CheckpointArchive archive;
   private final ArchiveShardTransfer transfers;
+  private final ArchivePinTable pins;
   private final int keepLast;
 
   /** Job of each checkpoint in the archive whose manifest was read. */
@@ -46,7 +50,8 @@ final class ArchiveCheckpointIndex {
 
   /**
    * Attempts to delete checkpoints that may still have objects. The manifest is deleted first, so
-   * {@link CheckpointArchive#list} may no longer return them.
+   * {@link CheckpointArchive#list} may no longer return them. An old checkpoint with a pin in the
+   * archive stays here too, since any node may remove that pin.
    */
   private final Map<CheckpointId, Integer> deletions = new TreeMap<>();
 
@@ -59,7 +64,12 @@ final class ArchiveCheckpointIndex {
   ArchiveCheckpointIndex(CheckpointArchive archive, ArchiveShardTransfer transfers, int keepLast) {
     this.archive = archive;
     this.transfers = transfers;
+    this.pins = new ArchivePinTable(transfers);
     this.keepLast = keepLast;
+  }
+
+  ArchivePinTable pins() {
+    return pins;
   }
 
   ArchiveShardTransfer transfers() {
@@ -214,7 +224,7 @@ final class ArchiveCheckpointIndex {
    * continues deletions that have failed before. A checkpoint that cannot be read or deleted does
    * not keep others.
    *
-   * @param isPinned selects older checkpoints that stay
+   * @param isPinned selects older checkpoints that stay, besides those with a pin in the archive
    * @throws IOException the first failure
    */
   void deleteOld(CheckpointInfo uploaded, Predicate<CheckpointId> isPinned) throws IOException {
@@ -227,7 +237,7 @@ final class ArchiveCheckpointIndex {
     deletions.keySet().removeIf(old -> isPinned.test(old) && ids.contains(old));
     CheckpointId id = uploaded.id();
     CheckpointId newest = own.isEmpty() ? id : own.get(0);
-    if (deletions.containsKey(id)) {
+    if (deletions.containsKey(id) && !pins.isPinned(id)) {
       log.warn(
           "deleting a checkpoint right after its upload because the archive has newer ones; check"
               + " whether another node saves the same job id={} newest={}",
@@ -242,7 +252,7 @@ final class ArchiveCheckpointIndex {
           id,
           newest);
     }
-    continueDeletions(failures);
+    continueDeletions(ids, failures);
   }
 
   /**
@@ -251,7 +261,8 @@ final class ArchiveCheckpointIndex {
    */
   void deleteOldest(String job, Predicate<CheckpointId> isPinned) throws IOException {
     List<IOException> failures = new ArrayList<>();
-    List<CheckpointId> own = select(job, newestFirst(), failures);
+    List<CheckpointId> ids = newestFirst();
+    List<CheckpointId> own = select(job, ids, failures);
     int newestIntact = 0;
     while (newestIntact < own.size() - 1 && !isIntact(own.get(newestIntact))) {
       newestIntact++;
@@ -259,14 +270,14 @@ final class ArchiveCheckpointIndex {
     deletions.keySet().removeAll(own);
     boolean isFirst = true;
     for (int i = own.size() - 1; i > newestIntact; i--) {
-      if (!isPinned.test(own.get(i)) && (isFirst || i >= keepLast)) {
+      if (!isPinned.test(own.get(i)) && (isFirst || i >= keepLast) && !pins.isPinned(own.get(i))) {
         log.warn("deleting an old checkpoint because the archive is full id={}", own.get(i));
         deletions.put(own.get(i), 0);
         isFirst = false;
       }
     }
     deletions.keySet().removeIf(isPinned);
-    continueDeletions(failures);
+    continueDeletions(ids, failures);
   }
 
   /** Reads every byte of a checkpoint, unless it is known to be intact. */
@@ -342,14 +353,22 @@ final class ArchiveCheckpointIndex {
   }
 
   /** Runs the pending deletions, and then throws the first of all {@code failures}. */
-  private void continueDeletions(List<IOException> failures) throws IOException {
+  private void continueDeletions(List<CheckpointId> ids, List<IOException> failures)
+      throws IOException {
+    Set<CheckpointId> listed = new TreeSet<>(ids);
     List<CheckpointId> leastTriedFirst = new ArrayList<>(deletions.keySet());
     leastTriedFirst.sort(Comparator.comparing(deletions::get));
+    int rereadPins = 0;
     for (CheckpointId id : leastTriedFirst) {
-      deletions.merge(id, 1, Integer::sum);
+      boolean isRepeated = deletions.merge(id, 1, Integer::sum) > 1;
       try {
-        archive.delete(id);
-        deletions.remove(id);
+        // Without its manifest, a checkpoint is gone, whatever a half-done deletion has left.
+        if (!listed.contains(id) || !pins.isPinned(id)) {
+          archive.delete(id);
+          deletions.remove(id);
+        } else if (isRepeated && ++rereadPins == MAX_REREAD_PINS) {
+          break;
+        }
       } catch (IOException e) {
         failures.add(e);
         if (failures.size() >= MAX_FAILURES) {

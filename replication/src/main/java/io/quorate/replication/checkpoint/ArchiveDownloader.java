@@ -131,6 +131,13 @@ final class ArchiveDownloader {
     }
   }
 
+  /** Downloads {@code id}; empty if the archive lacks it, or it is deleted. */
+  Optional<CheckpointInfo> fetch(CheckpointId id) throws IOException {
+    return archived.newestFirst().contains(id)
+        ? downloadOrRepeat(id, Optional.empty())
+        : Optional.empty();
+  }
+
   /** Repeats a damaged download once: the damage may have happened in transit. */
   private Optional<CheckpointInfo> downloadOrRepeat(CheckpointId id, Optional<String> job)
       throws IOException {

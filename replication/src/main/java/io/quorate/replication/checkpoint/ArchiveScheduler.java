@@ -109,6 +109,12 @@ final class ArchiveScheduler {
   /** Running deletions. Waiters wait for them, or a job that saves once would never delete. */
   private int deletions;
 
+  /** True while pins are copied to the archive, and during the pause after a failure. */
+  private boolean isCopyingPins;
+
+  /** The attempts in a row in which the archive has answered, but has not taken a pin. */
+  private int refusedPins;
+
   private boolean isDeletionFailing;
   private boolean closed;
   private volatile Predicate<CheckpointInfo> isDeleted = info -> false;
@@ -143,7 +149,56 @@ final class ArchiveScheduler {
     metrics.gauge(STEP, () -> newestArchived == null ? 0 : newestArchived.step(), labels);
     // Saves do not wait longer for an archive that hangs.
     scope.schedule(TIMEOUT_NANOS, this::releaseSaves);
+    files.onPinChanged(this::pinChanged);
     compare(0);
+  }
+
+  /** Copies a change of a pin to the archive, as {@link ArchivePinUploader#changed}. Any thread. */
+  void pinChanged(CheckpointId id, Optional<String> removed) {
+    uploads.pins().changed(id, removed);
+    scope.finish(this::copyPins);
+  }
+
+  private void copyPins() {
+    if (!isCopyingPins) {
+      copyPins(0);
+    }
+  }
+
+  private void copyPins(int attempts) {
+    isCopyingPins = !closed && !uploads.pins().isIdle();
+    if (!isCopyingPins) {
+      settle((key, upload) -> false);
+      return;
+    }
+    watch("pins", uploading, uploads.pins()::copySome)
+        .whenComplete((refusal, failure) -> {
+          if (failure == null && refusal.isEmpty()) {
+            refusedPins = 0;
+            copyPins(0);
+            return;
+          }
+          Throwable cause = failure == null ? refusal.get() : FailureInspector.cause(failure);
+          boolean isOutage = failure != null && cause instanceof IOException;
+          if (!isOutage && refusedPins++ == MAX_RESUMPTIONS && !closed) {
+            log.warn(
+                "pins are not stored in the archive, so other nodes may delete their checkpoints;"
+                    + " check the right to write, will retry reason={}",
+                cause.toString());
+            settle((key, upload) -> false);
+          }
+          scope.schedule(pauseNanos(attempts), () -> copyPins(attempts + 1));
+        });
+  }
+
+  /** Completes with whether the archive has a pin for {@code id}. */
+  CompletableFuture<Boolean> isPinned(CheckpointId id) {
+    return watch("pins", uploading, () -> uploads.pins().isPinned(id));
+  }
+
+  /** Completes with the archived checkpoints that {@code holder} has pinned. */
+  CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
+    return watch("pins", downloading, () -> uploads.pins().pinnedBy(holder));
   }
 
   /**
@@ -178,6 +233,7 @@ final class ArchiveScheduler {
     List<CompletableFuture<Void>> calls = uncompared.subList(0, served);
     calls.forEach(result -> waiters.add(new Waiter(new TreeMap<>(waiting), result)));
     calls.clear();
+    copyPins();
     settle((key, upload) -> false);
     next();
     isComparing = false;
@@ -272,9 +328,11 @@ final class ArchiveScheduler {
 
   /** Removes the entries that have ended from all waiters, and answers those without others. */
   private void settle(BiPredicate<String, Upload> hasEnded) {
+    // A node that may only read the archive would wait for ever.
+    boolean awaitsPins = !uploads.pins().isIdle() && refusedPins <= MAX_RESUMPTIONS;
     for (Waiter waiter : List.copyOf(waiters)) {
       waiter.needed.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
-      if (!waiter.needed.isEmpty() || deletions > 0) {
+      if (!waiter.needed.isEmpty() || deletions > 0 || awaitsPins) {
         continue;
       }
       if (lost.isEmpty()) {
@@ -381,6 +439,7 @@ final class ArchiveScheduler {
     if (isArchived) {
       lost.remove(pinKey(id));
       upload.progress.archived(upload.info);
+      copyPins();
       deleteOld(upload.info);
     }
     BiPredicate<String, Upload> hasEnded =
@@ -472,11 +531,19 @@ final class ArchiveScheduler {
   CompletableFuture<Optional<CheckpointInfo>> newerThan(
       Optional<CheckpointInfo> local, Optional<String> job) {
     CompletableFuture<Optional<CheckpointInfo>> result = new CompletableFuture<>();
-    download(() -> downloads.newerThan(local, job), result, 0);
+    download(() -> downloads.newerThan(local, job), "the newest checkpoint", result, 0);
     return result;
   }
 
-  private <T> void download(Callable<T> work, CompletableFuture<T> result, long attempts) {
+  /** Downloads {@code id}; completes with an empty result if the archive lacks it. */
+  CompletableFuture<Optional<CheckpointInfo>> fetch(CheckpointId id) {
+    CompletableFuture<Optional<CheckpointInfo>> result = new CompletableFuture<>();
+    download(() -> downloads.fetch(id), "checkpoint " + id, result, 0);
+    return result;
+  }
+
+  private <T> void download(
+      Callable<T> work, String subject, CompletableFuture<T> result, long attempts) {
     watch("download", downloading, work)
         .whenComplete((found, failure) -> {
           if (failure == null) {
@@ -486,11 +553,13 @@ final class ArchiveScheduler {
               String reason = FailureInspector.cause(failure).getMessage();
               log.warn("download waits for another store in this directory reason={}", reason);
             }
-            scope.schedule(RETRY_NANOS, () -> download(work, result, attempts + 1));
+            scope.schedule(RETRY_NANOS, () -> download(work, subject, result, attempts + 1));
           } else {
             result.completeExceptionally(
                 new RefusedException(
-                    "cannot get the newest checkpoint from the archive: "
+                    "cannot get "
+                        + subject
+                        + " from the archive: "
                         + FailureInspector.cause(failure).getMessage(),
                     FailureInspector.cause(failure)));
           }

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,6 +27,10 @@ final class ArchiveUploader {
   private final ArchiveCheckpointIndex archived;
   private final CheckpointFiles files;
   private final Environment environment;
+  private final ArchivePinUploader pins;
+
+  /** False until the pins of earlier processes are on their way to the archive. */
+  private boolean hasFoundPins;
 
   /** For each job whose last upload found the archive full: the time of its next deletion. */
   private final Map<String, Long> nextDeletionNanos = new TreeMap<>();
@@ -42,10 +47,15 @@ final class ArchiveUploader {
       ArchiveCheckpointIndex archived,
       CheckpointFiles files,
       Environment environment) {
+    this.pins = new ArchivePinUploader(archived, files);
     this.archive = archive;
     this.archived = archived;
     this.files = files;
     this.environment = environment;
+  }
+
+  ArchivePinUploader pins() {
+    return pins;
   }
 
   /**
@@ -61,6 +71,9 @@ final class ArchiveUploader {
       for (CheckpointInfo info : here) {
         boolean isNewest = info.equals(here.get(0));
         boolean isPinned = files.pinned(info.id());
+        if (isPinned && !hasFoundPins) {
+          pins.changed(info.id(), Optional.empty());
+        }
         if (!(isNewest || isPinned)
             || (ids.contains(info.id())
                 && (!isRequested || archived.hasIntact(info, isOwn(info))))) {
@@ -75,6 +88,7 @@ final class ArchiveUploader {
         }
       }
     }
+    hasFoundPins = true;
     return missing;
   }
 
@@ -147,6 +161,9 @@ final class ArchiveUploader {
     }
     nextDeletionNanos.remove(Retention.jobOf(info));
     files.markArchived(id);
+    if (files.pinned(id)) {
+      pins.changed(id, Optional.empty());
+    }
     return true;
   }
 

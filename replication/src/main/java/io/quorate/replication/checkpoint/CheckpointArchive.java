@@ -14,6 +14,9 @@ import java.util.List;
  * is damaged, and an older one is read. Writing to a full archive throws an {@link IOException}
  * whose cause is a {@link io.quorate.core.storage.NoSpaceException}: then old checkpoints are
  * deleted. Any other {@code IOException} means that the archive cannot be reached.
+ *
+ * <p>Pins are small shards whose names begin with {@code quorate-pin-}. They are written after the
+ * manifest, and often read although they are missing.
  */
 public interface CheckpointArchive {
   /** Lists the checkpoints with a manifest, in any order. */

@@ -38,6 +38,7 @@ record CheckpointDeleter(
   private CompletableFuture<Void> deleteEverywhere(CheckpointId id, DeletionRecord record) {
     return store
         .changeFiles(() -> describeUnused(id))
+        .thenCompose(own -> requireUnpinnedInArchive(id).thenApply(done -> own))
         .thenCompose(own -> copies.describeUnpinned(id, own))
         .thenCompose(found -> recordDeletion(id, found, record))
         .thenCompose(
@@ -47,6 +48,18 @@ record CheckpointDeleter(
         .thenComposeAsync(deleted -> copies.announceDeletion(id), copies.scope())
         // A full record refuses the deletion, and needs the pruning most.
         .whenCompleteAsync((done, failure) -> record.prune(this::findGone), copies.scope()::finish);
+  }
+
+  /** An archive that fails does not prevent a deletion. */
+  private CompletableFuture<Void> requireUnpinnedInArchive(CheckpointId id) {
+    return archiver
+        .map(its -> its.isPinned(id).exceptionally(failure -> false))
+        .orElseGet(() -> CompletableFuture.completedFuture(false))
+        .thenAccept(isPinned -> {
+          if (isPinned) {
+            throw new RefusedException("checkpoint " + id + " is pinned in the archive");
+          }
+        });
   }
 
   /** Without a manifest, the checkpoint may still be on an absent node or in an archive. */

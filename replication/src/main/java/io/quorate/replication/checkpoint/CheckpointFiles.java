@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,6 +59,7 @@ final class CheckpointFiles {
   private final Storage storage;
   private final String directory;
   private final CheckpointLockTable locks;
+  private volatile BiConsumer<CheckpointId, Optional<String>> pinListener = (_, _) -> {};
 
   /** The checkpoints that were damaged when they were last read whole. */
   private final Set<CheckpointId> damaged = new ConcurrentSkipListSet<>();
@@ -470,12 +472,20 @@ final class CheckpointFiles {
   void pin(CheckpointId id, String holder) {
     if (holder.isEmpty() ? !isPinnedBy(id, holder) : !pinned(id)) {
       listing.change(id, () -> storage.replace(path(id) + "/" + PIN, Codec.STRING.encode(holder)));
+      pinListener.accept(id, Optional.empty());
     }
   }
 
+  /** Reports each change of a pin, with the former holder if the pin was removed. */
+  void onPinChanged(BiConsumer<CheckpointId, Optional<String>> listener) {
+    pinListener = listener;
+  }
+
   void unpin(CheckpointId id) {
+    Optional<String> holder = pinOf(id);
     listing.change(id, () -> storage.delete(path(id) + "/" + PIN));
     storage.syncDirectory(path(id));
+    holder.ifPresent(_ -> pinListener.accept(id, holder));
   }
 
   boolean wasArchived(CheckpointId id) {

@@ -1,13 +1,21 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Sets and removes the pins of a store, and informs its peers and its archive. Thread-safe. */
 final class CheckpointPinner {
+  private static final Logger log = LoggerFactory.getLogger(CheckpointPinner.class);
+
   private final ReplicatedCheckpointStore store;
   private final Scope scope;
   private final CheckpointFiles files;
@@ -39,18 +47,67 @@ final class CheckpointPinner {
 
   /** Removes the pin, regardless of its holder. */
   CompletableFuture<Void> unpin(CheckpointId id) {
-    return changePin(() -> {
-      if (!files.pinned(id)) {
-        // Fails for an unknown id. After a failed repair, only the pin is left.
-        files.info(id);
-      }
-      return removePin(id, "");
-    });
+    return store.whenFormed(() ->
+        isOnlyArchived(id)
+            .thenCompose(isArchived ->
+                changeAndShare(() -> {
+                  if (!files.pinned(id) && !isArchived) {
+                    // Fails for an unknown id. After a failed repair, only the pin is left.
+                    files.info(id);
+                  }
+                  Optional<CheckpointMessage> message =
+                      files.pinned(id) || !isArchived
+                          ? removePin(id, "")
+                          : Optional.of(new CheckpointMessage.Unpin(id, ""));
+                  unpinInArchive(id, "");
+                  return message;
+                })));
+  }
+
+  private CompletableFuture<Boolean> isOnlyArchived(CheckpointId id) {
+    return archiver.isEmpty()
+        ? CompletableFuture.completedFuture(false)
+        : store
+            .changeFiles(() -> files.pinned(id) || files.isCommitted(id))
+            .thenCompose(isHere ->
+                isHere
+                    ? CompletableFuture.completedFuture(false)
+                    : archiver.get().list().thenApply(ids -> ids.contains(id)));
   }
 
   /** Removes the pin if {@code holder} has set it. */
   CompletableFuture<Void> unpin(CheckpointId id, String holder) {
-    return changePin(() -> files.isPinnedBy(id, holder) ? removePin(id, holder) : Optional.empty());
+    return changePin(() -> {
+      Optional<CheckpointMessage> message =
+          files.isPinnedBy(id, holder) ? removePin(id, holder) : Optional.empty();
+      unpinInArchive(id, holder);
+      return message;
+    });
+  }
+
+  /** The archive may have a pin that this node lacks, as after the loss of a disk. */
+  private void unpinInArchive(CheckpointId id, String holder) {
+    archiver.ifPresent(its -> its.pinChanged(id, Optional.of(holder)));
+  }
+
+  /** Adds the pins of {@code holder} in the archive, and sorts all newest first. On the loop. */
+  CompletableFuture<List<CheckpointId>> withArchived(List<CheckpointId> here, String holder) {
+    if (archiver.isEmpty()) {
+      return CompletableFuture.completedFuture(here);
+    }
+    return archiver
+        .get()
+        .pinnedBy(holder)
+        .handle((archived, failure) -> {
+          if (failure != null) {
+            log.warn("pins in the archive not read reason={}", FailureInspector.reason(failure));
+            return here;
+          }
+          return Stream.concat(here.stream(), archived.stream())
+              .distinct()
+              .sorted(Comparator.reverseOrder())
+              .toList();
+        });
   }
 
   private Optional<CheckpointMessage> removePin(CheckpointId id, String holder) {
@@ -61,11 +118,13 @@ final class CheckpointPinner {
 
   /** Runs {@code change} on the disk, and shares the message that it returns with the peers. */
   private CompletableFuture<Void> changePin(Callable<Optional<CheckpointMessage>> change) {
-    return store.whenFormed(() ->
-        store
-            .changeFiles(change)
-            .thenCompose(
-                message -> message.map(this::sharePin).orElseGet(CompletableFuture::allOf)));
+    return store.whenFormed(() -> changeAndShare(change));
+  }
+
+  private CompletableFuture<Void> changeAndShare(Callable<Optional<CheckpointMessage>> change) {
+    return store
+        .changeFiles(change)
+        .thenCompose(message -> message.map(this::sharePin).orElseGet(CompletableFuture::allOf));
   }
 
   /**

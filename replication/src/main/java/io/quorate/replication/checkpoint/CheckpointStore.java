@@ -127,7 +127,8 @@ public interface CheckpointStore extends Lifecycle {
 
   /**
    * Completes once running saves have ended, and the archive has the pinned checkpoints of this
-   * node and the newest of each job. Wait for it before a job on a temporary disk ends. It stays
+   * node, their pins, and the newest of each job. Pins that the archive refuses six times are only
+   * logged. Wait for it before a job on a temporary disk ends. It stays
    * pending while the archive is unavailable, and until old checkpoints are deleted there or their
    * deletion has failed. A checkpoint that was archived before this store was opened is read back
    * once, and uploaded again if it is damaged. Without an archive it only waits for the saves.
@@ -166,7 +167,7 @@ public interface CheckpointStore extends Lifecycle {
    * Brings the checkpoint {@code id} to this node, verified, or replaces a damaged copy. Peers in
    * this node's zone are preferred. If none of them has it, the node first waits for those with
    * earlier names to fetch it, so that it crosses a long link about once. An intact copy on this
-   * node needs no peer.
+   * node needs no peer. The archive is asked last.
    *
    * @return fails with {@link RefusedException} if no node that answers has an intact copy
    */
@@ -215,7 +216,10 @@ public interface CheckpointStore extends Lifecycle {
   /** Removes the pin of {@code id} if {@code holder} has it. */
   CompletableFuture<Void> unpin(CheckpointId id, String holder);
 
-  /** The checkpoints on this node that {@code holder} has pinned. */
+  /**
+   * The checkpoints that {@code holder} has pinned, on this node and in the archive if that answers.
+   * {@link #fetch} brings the latter to this node.
+   */
   CompletableFuture<List<CheckpointId>> pinnedBy(String holder);
 
   /**

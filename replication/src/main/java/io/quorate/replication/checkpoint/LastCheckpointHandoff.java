@@ -13,7 +13,9 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -55,8 +57,11 @@ final class LastCheckpointHandoff {
   /** The failures of the nodes that were tried. */
   private final List<String> problems = new ArrayList<>();
 
-  /** The holders at the beginning. The handoff adds at most one. */
+  /** The holders at the beginning. The handoff adds one, and one for each failed receiver. */
   private List<NodeId> holders = List.of();
+
+  /** The standbys that were asked for a copy. Each becomes a holder before it fetches. */
+  private final Set<NodeId> receivers = new TreeSet<>();
 
   LastCheckpointHandoff(
       CheckpointPlacement placement,
@@ -182,8 +187,12 @@ final class LastCheckpointHandoff {
   /** Repeats the request while {@code node} makes progress. */
   private CompletableFuture<Void> offer(
       NodeId node, CheckpointId id, TransferStallDetector detector) {
+    if (!holders.contains(node)) {
+      receivers.add(node);
+    }
+    int maxHolders = holders.size() + Math.max(1, receivers.size());
     return peers
-        .ask(node, new CheckpointMessage.Keep(id, holders.size() + 1), STALL)
+        .ask(node, new CheckpointMessage.Keep(id, maxHolders), STALL)
         .thenComposeAsync(
             answer -> {
               if (answer.bool()) {

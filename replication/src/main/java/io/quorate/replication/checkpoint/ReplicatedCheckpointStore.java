@@ -457,7 +457,21 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             intact ->
                 intact
                     .map(CompletableFuture::completedFuture)
-                    .orElseGet(() -> whenFormed(() -> copies.fetch(id))));
+                    .orElseGet(() -> whenFormed(() -> fetchElsewhere(id))));
+  }
+
+  private CompletableFuture<CheckpointInfo> fetchElsewhere(CheckpointId id) {
+    if (archiver.isEmpty()) {
+      return copies.fetch(id);
+    }
+    return FutureCombinators.begun(() -> copies.fetch(id))
+        .exceptionallyComposeAsync(
+            failure ->
+                archiver
+                    .get()
+                    .fetch(id)
+                    .thenApply(found -> found.orElseThrow(() -> operationFailure(failure))),
+            scope);
   }
 
   @Override
@@ -556,8 +570,15 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   @Override
   public CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
     named(holder);
-    return onDisk(
-        () -> files.committed().stream().filter(id -> files.isPinnedBy(id, holder)).toList());
+    Callable<List<CheckpointId>> here =
+        () -> files.committed().stream().filter(id -> files.isPinnedBy(id, holder)).toList();
+    return calls.begin(
+        StoreCallRunner.NO_LIMIT,
+        result ->
+            scope
+                .blocking(directory, here)
+                .thenCompose(found -> pinner.withArchived(found, holder))
+                .whenComplete((value, failure) -> finish(result, value, failure)));
   }
 
   @Override

@@ -18,6 +18,8 @@ final class MemoryArchive implements CheckpointArchive {
   boolean refusesDeletions;
   boolean refusesLists;
   boolean listsTwice;
+  boolean refusesPins;
+  int pinReads;
 
   /** If true, deletions fail before the manifest is deleted. */
   boolean keepsManifests;
@@ -25,10 +27,10 @@ final class MemoryArchive implements CheckpointArchive {
   /** Shards of checkpoints whose id begins like this are refused. */
   String refusedId = "none";
 
-  /** Calls of {@link #writeShard}. */
+  /** Calls of {@link #writeShard}, except for pins. */
   int attempts;
 
-  /** Calls of {@link #readShard}. */
+  /** Calls of {@link #readShard}, except for pins. */
   int downloads;
 
   /** The number of next shard downloads that arrive damaged. */
@@ -43,7 +45,7 @@ final class MemoryArchive implements CheckpointArchive {
   /** Applied to each manifest before it is stored; {@code null} discards the manifest. */
   UnaryOperator<byte[]> storedManifest = UnaryOperator.identity();
 
-  /** The archive is full when it has this many objects. */
+  /** The archive is full when it has this many objects, besides pins. */
   int maxObjects = Integer.MAX_VALUE;
 
   /** Runs before each shard is written. */
@@ -67,6 +69,10 @@ final class MemoryArchive implements CheckpointArchive {
     return id + "/" + shard.name() + "." + shard.sha256();
   }
 
+  private static boolean isPin(ShardInfo shard) {
+    return shard.name().startsWith("quorate-pin-");
+  }
+
   private byte[] object(String name) throws IOException {
     call();
     byte[] bytes = objects.get(name);
@@ -77,7 +83,8 @@ final class MemoryArchive implements CheckpointArchive {
   }
 
   private void requireRoom(String name) throws IOException {
-    if (objects.size() >= maxObjects && !objects.containsKey(name)) {
+    long large = objects.keySet().stream().filter(its -> !its.contains("/quorate-pin-")).count();
+    if (large >= maxObjects && !objects.containsKey(name)) {
       throw new IOException(new NoSpaceException("the archive is full", null));
     }
   }
@@ -114,7 +121,10 @@ final class MemoryArchive implements CheckpointArchive {
 
   @Override
   public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source) throws IOException {
-    attempts++;
+    if (isPin(shard) && refusesPins) {
+      throw new IOException("no right to write");
+    }
+    attempts += isPin(shard) ? 0 : 1;
     call();
     if (id.toString().startsWith(refusedId)) {
       throw new IOException("the archive refuses " + id);
@@ -149,6 +159,11 @@ final class MemoryArchive implements CheckpointArchive {
 
   @Override
   public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
+    if (isPin(shard)) {
+      pinReads++;
+      out.write(object(name(id, shard)));
+      return;
+    }
     downloads++;
     Runnable first = beforeRead;
     beforeRead = () -> {};

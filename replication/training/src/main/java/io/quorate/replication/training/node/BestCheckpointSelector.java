@@ -4,6 +4,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.TrainingException;
@@ -69,9 +70,32 @@ final class BestCheckpointSelector {
   void resume() {
     then(() ->
         store
-            .list()
+            .pinnedBy(holder)
+            .thenCompose(this::fetchAll)
+            .thenCompose(fetched -> store.list())
             .thenComposeAsync(this::validateAll, scope)
             .thenCompose(all -> pinFirst(ranked(all)).thenCompose(done -> unpinLosers(all))));
+  }
+
+  /** Pins each copy at once: on a new machine, only the archive has these checkpoints and pins. */
+  private CompletableFuture<Void> fetchAll(List<CheckpointId> pinned) {
+    return store
+        .list()
+        .thenCompose(here ->
+            FutureCombinators.all(
+                pinned.stream()
+                    .filter(id -> here.stream().noneMatch(info -> info.id().equals(id)))
+                    .map(id ->
+                        store
+                            .fetch(id)
+                            .thenCompose(this::pin)
+                            .handleAsync(
+                                (done, problem) -> {
+                                  report(problem);
+                                  return done;
+                                },
+                                scope))
+                    .toList()));
   }
 
   private CompletableFuture<List<Candidate>> validateAll(List<CheckpointInfo> all) {

@@ -1,0 +1,273 @@
+package io.quorate.replication.checkpoint;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** A pin in an archive outlives the disk of the node that has set it. */
+class ArchivePinsTest {
+  private final Simulation simulation = Simulation.seeded(1);
+  private final MemoryArchive memory = new MemoryArchive();
+  private CheckpointArchive archive = memory;
+  private final SimNode<CheckpointStore> trainer =
+      simulation.node(
+          NodeId.of("trainer"),
+          node -> CheckpointStore.open(node, CheckpointOptions.in("checkpoints"), archive));
+
+  @AfterEach
+  void close() {
+    simulation.close();
+  }
+
+  private <T> T await(CompletableFuture<T> future) {
+    return simulation.await(future, Duration.ofMinutes(5));
+  }
+
+  private CheckpointStore store() {
+    return trainer.service();
+  }
+
+  private CheckpointId save() {
+    Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[] {7}));
+    CheckpointId id = await(store().save(1, Map.of(), shards, SaveProgress.NONE)).id();
+    await(store().whenArchived());
+    return id;
+  }
+
+  private List<CheckpointId> archivedAfterMoreSaves() throws IOException {
+    for (int i = 0; i < 4; i++) {
+      save();
+    }
+    return archive.list();
+  }
+
+  private void replaceMachine() {
+    await(store().whenArchived());
+    trainer.wipe();
+    trainer.restart();
+  }
+
+  @Test
+  void a_new_machine_keeps_fetches_and_unpins_a_pinned_checkpoint() throws IOException {
+    CheckpointId good = save();
+    await(store().pin(good));
+    replaceMachine();
+    assertThat(archivedAfterMoreSaves()).contains(good).hasSize(4);
+    assertThat(await(store().fetch(good)).id()).isEqualTo(good);
+
+    replaceMachine();
+    await(store().unpin(good));
+    assertThat(archivedAfterMoreSaves()).doesNotContain(good);
+    assertThat(memory.objects.keySet()).noneMatch(name -> name.startsWith(good.toString()));
+    assertThatThrownBy(() -> await(store().unpin(good))).hasMessageContaining(good.toString());
+  }
+
+  @Test
+  void the_shards_of_a_pin_keep_their_names_and_bytes() {
+    CheckpointId good = save();
+    await(store().pin(good, "best"));
+    await(store().whenArchived());
+    await(store().unpin(good));
+    await(store().whenArchived());
+
+    assertThat(memory.objects.entrySet())
+        .filteredOn(object -> object.getKey().contains("pin"))
+        .extracting(object ->
+            object.getKey().replaceAll(".*/|\\..*", "")
+                + "="
+                + new String(object.getValue(), StandardCharsets.UTF_8))
+        .containsExactlyInAnyOrder(
+            "quorate-pin-1=1 000000000001-trainer 1",
+            "quorate-pin-1-e12162269424890d=1 000000000001-trainer 1 best",
+            "quorate-pin-2=1 000000000001-trainer 2");
+  }
+
+  @Test
+  void a_holder_finds_and_removes_only_its_own_pins() throws IOException {
+    CheckpointId own = save();
+    await(store().pin(own, "best"));
+    CheckpointId taken = save();
+    await(store().pin(taken, "best"));
+    await(store().whenArchived());
+    await(store().pin(taken));
+    replaceMachine();
+    assertThat(await(store().pinnedBy("best"))).containsExactly(own);
+    assertThat(await(store().pinnedBy("other"))).isEmpty();
+
+    await(store().fetch(taken));
+    await(store().pin(taken, "best"));
+    await(store().unpin(taken, "best"));
+    await(store().unpin(own, "best"));
+    assertThat(await(store().pinnedBy("best"))).isEmpty();
+    assertThat(archivedAfterMoreSaves()).contains(taken).doesNotContain(own);
+  }
+
+  @Test
+  void the_last_of_many_changes_counts_even_without_the_right_to_delete() throws IOException {
+    memory.keepsManifests = true;
+    CheckpointId id = save();
+    ArchivePinTable pins =
+        new ArchivePinTable(new ArchiveShardTransfer(memory, trainer.environment().clock()));
+    for (int i = 0; i < 21; i++) {
+      await(i % 2 == 0 ? store().pin(id) : store().unpin(id));
+      await(store().whenArchived());
+      assertThat(pins.isPinned(id)).isEqualTo(i % 2 == 0);
+    }
+  }
+
+  @Test
+  void the_pins_of_an_earlier_release_reach_the_archive_when_the_store_opens() throws IOException {
+    CheckpointId good = save();
+    new CheckpointFiles(trainer.environment().storage(), "checkpoints").pin(good, "");
+    trainer.stop();
+    simulation.run(Duration.ofSeconds(5));
+    trainer.restart();
+    simulation.run(Duration.ofSeconds(5));
+    trainer.wipe();
+    trainer.restart();
+
+    assertThat(archivedAfterMoreSaves()).contains(good);
+  }
+
+  @Test
+  void changes_during_an_outage_follow_it() throws IOException {
+    CheckpointId former = save();
+    await(store().pin(former, "best"));
+    CheckpointId better = save();
+    memory.isDown = true;
+    await(store().pin(better, "best"));
+    await(store().unpin(former, "best"));
+    assertThat(await(store().pinnedBy("best"))).containsExactly(better);
+    simulation.run(Duration.ofMinutes(10));
+    memory.isDown = false;
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).contains(better).doesNotContain(former);
+  }
+
+  @Test
+  void a_full_archive_keeps_the_pins_of_a_lost_machine() throws IOException {
+    CheckpointId good = save();
+    await(store().pin(good));
+    replaceMachine();
+    memory.maxObjects = 6;
+
+    assertThat(archivedAfterMoreSaves()).contains(good).hasSize(3);
+  }
+
+  @Test
+  void a_save_reads_only_some_of_many_pins_again() throws IOException {
+    for (int i = 0; i < 60; i++) {
+      await(store().pin(save()));
+    }
+    replaceMachine();
+    assertThat(archivedAfterMoreSaves()).hasSize(63);
+    memory.pinReads = 0;
+    save();
+
+    assertThat(memory.pinReads).isLessThan(40);
+    assertThat(archive.list()).hasSize(63);
+  }
+
+  @Test
+  void a_refused_pin_ends_no_wait_for_good_and_is_repeated() throws IOException {
+    CheckpointId good = save();
+    memory.refusesPins = true;
+    await(store().pin(good));
+    await(store().whenArchived());
+    memory.refusesPins = false;
+    simulation.run(Duration.ofMinutes(1));
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).contains(good);
+  }
+
+  @Test
+  void an_archive_that_ignores_the_names_of_shards_loses_no_checkpoint() throws IOException {
+    useArchive((id, shard) -> id.toString());
+    CheckpointId good = save();
+    await(store().pin(good));
+
+    assertThat(archivedAfterMoreSaves()).contains(good).hasSize(4);
+    replaceMachine();
+    assertThat(await(store().fetch(good)).id()).isEqualTo(good);
+  }
+
+  @Test
+  void an_archive_that_throws_any_exception_for_a_missing_shard_keeps_pins() throws IOException {
+    useArchive((id, shard) -> id + "/" + shard.name());
+    CheckpointId good = save();
+    await(store().pin(good));
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).contains(good).hasSize(4);
+  }
+
+  @Test
+  void an_archive_that_stores_shards_by_their_hash_keeps_pins_apart() throws IOException {
+    useArchive((id, shard) -> shard.sha256());
+    CheckpointId good = save();
+    await(store().pin(good));
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).contains(good).hasSize(4);
+  }
+
+  /** Switches to a user's archive that was written without pins in mind. */
+  private void useArchive(BiFunction<CheckpointId, ShardInfo, String> key) {
+    Map<CheckpointId, byte[]> manifests = new TreeMap<>();
+    Map<String, byte[]> shards = new TreeMap<>();
+    archive =
+        new CheckpointArchive() {
+          @Override
+          public List<CheckpointId> list() {
+            return List.copyOf(manifests.keySet());
+          }
+
+          @Override
+          public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source)
+              throws IOException {
+            ByteArrayOutputStream out = new ByteArrayOutputStream();
+            source.writeTo(out);
+            shards.put(key.apply(id, shard), out.toByteArray());
+          }
+
+          @Override
+          public boolean writeManifest(CheckpointId id, byte[] manifest) {
+            return manifests.putIfAbsent(id, manifest) == null;
+          }
+
+          @Override
+          public byte[] readManifest(CheckpointId id) {
+            return manifests.get(id);
+          }
+
+          @Override
+          public void readShard(CheckpointId id, ShardInfo shard, OutputStream out)
+              throws IOException {
+            out.write(shards.get(key.apply(id, shard)));
+          }
+
+          @Override
+          public void delete(CheckpointId id) {
+            manifests.remove(id);
+          }
+        };
+    replaceMachine();
+  }
+}

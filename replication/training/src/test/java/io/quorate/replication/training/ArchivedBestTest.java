@@ -1,0 +1,100 @@
+package io.quorate.replication.training;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.replication.checkpoint.CheckpointArchive;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointOptions;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.ShardInfo;
+import io.quorate.replication.checkpoint.ShardSource;
+import java.io.ByteArrayOutputStream;
+import java.io.FileNotFoundException;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+/** The best checkpoint of a job follows it to an empty disk. */
+class ArchivedBestTest {
+  private final Bucket bucket = new Bucket();
+
+  /** Continues the job on an empty disk, and returns the step of its best checkpoint. */
+  private long train(Fleet fleet, int steps, int bestStep) {
+    fleet.addWorker();
+    fleet.store =
+        CheckpointStore.open(fleet.environment(), CheckpointOptions.in("disk" + steps), bucket);
+    try (CheckpointStore store = fleet.store;
+        TrainingMaster master =
+            fleet.master(steps).keepBest(model -> Math.abs(model.step() - bestStep)).open()) {
+      long best = fleet.await(master.best()).orElseThrow().step();
+      fleet.await(store.whenArchived());
+      assertThat(fleet.await(store.pinnedBy("best of job"))).hasSize(1);
+      return best;
+    }
+  }
+
+  @Test
+  void a_new_machine_finds_the_best_checkpoint_and_unpins_it_for_a_better_one() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = new Fleet(1, Fleet.job(2).withLimits(limits), 10, 0)) {
+      fleet.computing = _ -> Duration.ofMillis(100);
+      assertThat(train(fleet, 20, 6)).isEqualTo(6);
+      assertThat(train(fleet, 40, 6)).isEqualTo(6);
+      assertThat(bucket.list()).hasSize(4);
+
+      assertThat(train(fleet, 60, 58)).isEqualTo(58);
+      assertThat(bucket.list()).hasSize(3);
+    }
+  }
+
+  private static final class Bucket implements CheckpointArchive {
+    private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
+    private final Map<String, byte[]> shards = new TreeMap<>();
+
+    @Override
+    public List<CheckpointId> list() {
+      return List.copyOf(manifests.keySet());
+    }
+
+    @Override
+    public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source)
+        throws IOException {
+      ByteArrayOutputStream out = new ByteArrayOutputStream();
+      source.writeTo(out);
+      shards.put(id + "/" + shard.name(), out.toByteArray());
+    }
+
+    @Override
+    public boolean writeManifest(CheckpointId id, byte[] manifest) {
+      return manifests.putIfAbsent(id, manifest) == null;
+    }
+
+    @Override
+    public byte[] readManifest(CheckpointId id) throws IOException {
+      return found(manifests.get(id));
+    }
+
+    @Override
+    public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
+      out.write(found(shards.get(id + "/" + shard.name())));
+    }
+
+    @Override
+    public void delete(CheckpointId id) {
+      manifests.remove(id);
+      shards.keySet().removeIf(name -> name.startsWith(id + "/"));
+    }
+
+    private static byte[] found(byte[] object) throws IOException {
+      if (object == null) {
+        throw new FileNotFoundException();
+      }
+      return object;
+    }
+  }
+}
