@@ -53,6 +53,9 @@ class NonFiniteRowsTest {
             each("Equal Greater GreaterOrEqual Less LessOrEqual", "b %s x vector; y Cast b to=1"),
             each("IsInf IsNaN", "b %s x; n Not b; y Where n x vector"),
             each("And Or Xor", "a Less x vector; b IsNaN x; c %s a b; y CastLike c vector"),
+            each(
+                "LEFT RIGHT",
+                "i Cast x to=13; n Cast one to=13; j BitShift i n direction=%s; y Cast j to=1"),
             each("BitwiseAnd BitwiseOr BitwiseXor Mod", "i Cast x to=7; j %s i one; y Cast j to=1"),
             each(
                 """
@@ -81,6 +84,14 @@ class NonFiniteRowsTest {
                         ::formatted),
             """
             n IsNaN x; h Where n vector x; y ai.onnx.ml:Binarizer h
+            h Add x variances; y Acosh h
+            i Cast x to=7; j BitwiseNot i; y Cast j to=1
+            y ai.onnx.ml:LabelEncoder x keys_floats=0.3/0.9 values_floats=1.0/2
+            i Cast x to=7; s ai.onnx.ml:CategoryMapper i cats_int64s=0/1 cats_strings=a/b; \
+            j ai.onnx.ml:CategoryMapper s cats_int64s=3/4 cats_strings=a/b; y Cast j to=1
+            y ai.onnx.ml:TreeEnsemble x n_targets=1 tree_roots=0/ nodes_featureids=0/ \
+            nodes_modes=#0 nodes_splits=#0.5 nodes_truenodeids=0/ nodes_trueleafs=1/ \
+            nodes_falsenodeids=1/ nodes_falseleafs=1/ leaf_targetids=0/0 leaf_weights=#1.0/2
             y Gemm x matrix vector transB=1
             t Transpose x; h MatMul matrix t; y Transpose h
             c Reshape x cube; t Transpose c perm=0/2/1; y MatMul c t

@@ -36,12 +36,17 @@ final class TextGraphs {
 
   private TextGraphs() {}
 
-  /** A value with a slash is a list. A dot makes it floats, and a letter texts. */
+  /**
+   * A value with a slash is a list. A dot makes it floats, and a letter texts. After {@code #}, it
+   * is a tensor of floats or bytes.
+   */
   private static OnnxProtoBuilder attribute(String name, String text) {
     boolean isList = text.contains("/") || LISTS.contains(name);
     OnnxProtoBuilder attribute = new OnnxProtoBuilder().text(1, name);
     List<String> values = List.of(text.split("/"));
-    if (Character.isLetter(text.charAt(0))) {
+    if (text.startsWith("#")) {
+      return attribute.message(5, tensor(text.substring(1))).number(20, 4);
+    } else if (Character.isLetter(text.charAt(0))) {
       values.forEach(value -> attribute.text(isList ? 9 : 4, value));
       return attribute.number(20, isList ? 8 : 3);
     } else if (text.contains(".")) {
@@ -51,6 +56,19 @@ final class TextGraphs {
     }
     values.forEach(value -> attribute.number(isList ? 8 : 3, Long.parseLong(value)));
     return attribute.number(20, isList ? 7 : 2);
+  }
+
+  private static OnnxProtoBuilder tensor(String text) {
+    String[] words = text.split("/");
+    float[] floats = new float[words.length];
+    byte[] bytes = new byte[words.length];
+    for (int i = 0; i < words.length; i++) {
+      floats[i] = Float.parseFloat(words[i]);
+      bytes[i] = (byte) floats[i];
+    }
+    return text.contains(".")
+        ? floats("", floats, words.length)
+        : new OnnxProtoBuilder().number(2, 2).number(1, words.length).bytes(9, bytes);
   }
 
   /**
@@ -96,6 +114,8 @@ final class TextGraphs {
   }
 
   static byte[] model(String nodes, int opset) {
+    // Version 5 replaces the other operators for trees.
+    int classicOpset = nodes.contains("TreeEnsemble ") ? 5 : 3;
     OnnxProtoBuilder graph = new OnnxProtoBuilder().text(2, "graph");
     List.of(nodes.split(";")).forEach(text -> graph.message(1, node(text)));
     graph.message(5, weights("matrix", 4, 4)).message(5, weights("vector", 4));
@@ -119,7 +139,7 @@ final class TextGraphs {
         .number(1, 8)
         .message(7, graph)
         .message(8, new OnnxProtoBuilder().number(2, opset))
-        .message(8, new OnnxProtoBuilder().text(1, "ai.onnx.ml").number(2, 3))
+        .message(8, new OnnxProtoBuilder().text(1, "ai.onnx.ml").number(2, classicOpset))
         .toByteArray();
   }
 
