@@ -34,9 +34,34 @@ final class Autograd {
     }
   }
 
-  /** Sets the gradient of a parameter to zero, even if it is not a number. */
+  /**
+   * Sets the gradient of a parameter to zero, even if it is not a number. DJL cannot remove a
+   * gradient, so its first entry becomes -0, which the addition of an ordinary zero overwrites.
+   */
   static void reset(NDArray parameter) {
     JniUtils.zeroGrad((PtNDArray) parameter);
+    try (PtNDArray gradient = JniUtils.getGradient((PtNDArray) parameter)) {
+      if (gradient != null && !gradient.isSparse() && gradient.size() > 0) {
+        JniUtils.getByteBuffer(gradient, true).asFloatBuffer().put(0, -0f);
+      }
+    }
+  }
+
+  /**
+   * The first entry of a gradient, as training needs it: {@link Float#MIN_VALUE} if the loss has
+   * reached the parameter, but all entries are zero.
+   */
+  private static float first(PtNDArray gradient, FloatBuffer values) {
+    float first = values.get(0);
+    if (Float.floatToRawIntBits(first) != 0 || gradient.isSparse()) {
+      return first + 0;
+    }
+    for (int i = 1; i < values.limit(); i++) {
+      if (values.get(i) != 0) {
+        return 0;
+      }
+    }
+    return Float.MIN_VALUE;
   }
 
   /**
@@ -45,13 +70,15 @@ final class Autograd {
    */
   static void addGradient(NDArray parameter, float[] sum, int from) {
     try (PtNDArray gradient = JniUtils.getGradient((PtNDArray) parameter)) {
-      if (gradient == null) {
+      if (gradient == null || gradient.size() == 0) {
         return;
       }
       FloatBuffer values = JniUtils.getByteBuffer(gradient, true).asFloatBuffer();
+      sum[from] += first(gradient, values);
+      values.position(1);
       float[] chunk = new float[Math.min(CHUNK, values.remaining())];
       float[] part = new float[chunk.length];
-      for (int at = from; values.hasRemaining(); ) {
+      for (int at = from + 1; values.hasRemaining(); ) {
         int length = Math.min(chunk.length, values.remaining());
         values.get(chunk, 0, length);
         // The JIT compiler vectorises the loop only if both arrays have the same index.
@@ -68,10 +95,12 @@ final class Autograd {
   /** Puts the gradient of a parameter, or {@code length} zeros if it did not take part. */
   static void putGradient(NDArray parameter, int length, FloatBuffer all) {
     try (PtNDArray gradient = JniUtils.getGradient((PtNDArray) parameter)) {
-      all.put(
-          gradient == null
-              ? FloatBuffer.allocate(length)
-              : JniUtils.getByteBuffer(gradient, true).asFloatBuffer());
+      if (gradient == null || length == 0) {
+        all.put(FloatBuffer.allocate(length));
+      } else {
+        FloatBuffer values = JniUtils.getByteBuffer(gradient, true).asFloatBuffer();
+        all.put(first(gradient, values)).put(values.position(1));
+      }
     }
   }
 

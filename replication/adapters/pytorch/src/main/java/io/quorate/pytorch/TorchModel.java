@@ -313,6 +313,14 @@ public final class TorchModel<B> implements AutoCloseable {
       public boolean repeatsParameters() {
         return repeats;
       }
+
+      @Override
+      public List<Integer> tensorLengths() {
+        return tensors.entries().stream()
+            .map(ParameterLayout.Entry::length)
+            .filter(length -> length > 0)
+            .toList();
+      }
     };
   }
 

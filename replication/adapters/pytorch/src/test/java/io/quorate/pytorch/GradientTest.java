@@ -190,6 +190,35 @@ class GradientTest {
   }
 
   @Test
+  void a_gradient_of_zeros_differs_from_a_missing_one_whatever_the_lane_has_computed()
+      throws Exception {
+    try (TorchModel<float[]> model =
+        TorchModel.of(
+            () ->
+                new ParallelBlock(
+                    outputs -> new NDList(outputs.get(0).head(), outputs.get(1).head()),
+                    List.<Block>of(
+                        Linear.builder().setUnits(1).optBias(false).build(),
+                        Linear.builder().setUnits(1).optBias(false).build())),
+            new Shape(1, 2),
+            (network, batch, arrays) -> {
+              NDArray row = arrays.create(new float[][] {{batch[1], batch[2]}});
+              return new TorchLoss(network.apply(new NDList(row)).get((int) batch[0]).sum(), 1);
+            })) {
+      float[] initial = model.initial(1);
+      assertThat(model.gradient().tensorLengths()).containsExactly(2, 2);
+      for (int round = 0; round < 2; round++) {
+        assertThat(Gradients.of(model, initial, new float[] {0, 0, 0}, 0).sum())
+            .containsExactly(Float.MIN_VALUE, 0, 0, 0);
+        assertThat(Gradients.of(model, initial, new float[] {1, 0, 3}, 0).sum())
+            .containsExactly(0, 0, 0, 3);
+        assertThat(Gradients.of(model, initial, new float[] {0, -2, 3}, 0).sum())
+            .containsExactly(-2, 3, 0, 0);
+      }
+    }
+  }
+
+  @Test
   void a_frozen_layer_is_not_trained_and_is_the_same_on_every_lane() throws Exception {
     try (TorchModel<Quadrants> whole = Quadrants.convolutional();
         TorchModel<Quadrants> model =

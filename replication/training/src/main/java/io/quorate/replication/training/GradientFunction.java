@@ -1,5 +1,7 @@
 package io.quorate.replication.training;
 
+import java.util.List;
+
 /**
  * The model, as training sees it: computes gradients of the loss over one batch.
  *
@@ -51,5 +53,18 @@ public interface GradientFunction<B> {
    */
   default boolean repeatsParameters() {
     return false;
+  }
+
+  /**
+   * The lengths of the tensors, in the order of the parameters. The built-in optimizers then skip a
+   * tensor in each step in which its gradient has only zeros, so that it does not decay. To mark a
+   * gradient of zeros as present, add {@link Float#MIN_VALUE} to one entry. A function that wraps
+   * another should forward the call.
+   *
+   * @return positive lengths that add up to the number of parameters; empty to skip nothing
+   * @since 0.5.0
+   */
+  default List<Integer> tensorLengths() {
+    return List.of();
   }
 }

@@ -57,7 +57,7 @@ public final class WorkerBuilder<B> {
     Objects.requireNonNull(function, "function");
     this.given = Objects.requireNonNull(batches, "batches");
     this.lanes = data -> WorkerDriver.Lane.of(function, data);
-    this.traits = () -> new ModelTraits(function.frozenDigest(), function.repeatsParameters());
+    this.traits = () -> ModelTraits.of(function);
   }
 
   WorkerBuilder(
@@ -87,7 +87,7 @@ public final class WorkerBuilder<B> {
     this.replica = Optional.of(Objects.requireNonNull(replica, "replica"));
     this.given = Objects.requireNonNull(batches, "batches");
     this.lanes = data -> new WorkerDriver.OnReplica<>(replica, data);
-    ModelTraits own = new ModelTraits(replica.frozenDigest(), false);
+    ModelTraits own = new ModelTraits(replica.frozenDigest(), false, "");
     this.traits = () -> own;
     this.parameters = replica.layout().size();
   }

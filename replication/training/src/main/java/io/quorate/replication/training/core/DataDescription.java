@@ -62,7 +62,7 @@ public final class DataDescription {
 
   /** Removes the number of the run and the {@link ModelTraits}. */
   public static String onlyData(String data) {
-    return data.replaceAll("(^| )job\\.(run|frozen|repeats)=\\w+", "").strip();
+    return data.replaceAll("(^| )job\\.(run|frozen|repeats|tensors)=\\w+", "").strip();
   }
 
   /** The value after {@code name}, which ends with its equals sign. */

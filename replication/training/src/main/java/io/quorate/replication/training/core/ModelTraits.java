@@ -1,5 +1,6 @@
 package io.quorate.replication.training.core;
 
+import io.quorate.replication.training.GradientFunction;
 import java.util.Optional;
 
 /**
@@ -8,11 +9,16 @@ import java.util.Optional;
  *
  * @param frozen a digest of the values that training does not change; empty if unknown
  * @param repeats true if the parameters contain a tensor twice
+ * @param tensors their lengths, in the form of {@link TensorLengthCodec}; empty if unknown
  */
-public record ModelTraits(String frozen, boolean repeats) {
-  public static final ModelTraits NONE = new ModelTraits("", false);
+public record ModelTraits(String frozen, boolean repeats, String tensors) {
+  public static final ModelTraits NONE = new ModelTraits("", false, "");
+  private static final String TENSORS = "job.tensors=";
   private static final String FROZEN = "job.frozen=";
   private static final String REPEATS = "job.repeats=";
+
+  /** Leaves room for the job and its data in a message, and suffices for 300 unlike tensors. */
+  private static final int MAX_TENSOR_CHARS = 2_200;
 
   public ModelTraits {
     if (!frozen.matches("\\w{0,64}")) {
@@ -21,20 +27,31 @@ public record ModelTraits(String frozen, boolean repeats) {
     }
   }
 
+  /** The traits that {@code function} states. */
+  public static ModelTraits of(GradientFunction<?> function) {
+    String tensors = TensorLengthCodec.encode(function.tensorLengths());
+    return new ModelTraits(
+        function.frozenDigest(),
+        function.repeatsParameters(),
+        tensors.length() > MAX_TENSOR_CHARS ? "" : tensors);
+  }
+
   /** The traits in the description of a worker or a checkpoint. */
   public static ModelTraits in(String description) {
     return new ModelTraits(
         DataDescription.setting(description, FROZEN)
             .filter(its -> its.matches("\\w{0,64}"))
             .orElse(""),
-        DataDescription.setting(description, REPEATS).isPresent());
+        DataDescription.setting(description, REPEATS).isPresent(),
+        DataDescription.setting(description, TENSORS).orElse(""));
   }
 
   /** Appends these traits to the description of some data. */
   public String addTo(String data) {
     return (data
             + (frozen.isEmpty() ? "" : " " + FROZEN + frozen)
-            + (repeats ? " " + REPEATS + 1 : ""))
+            + (repeats ? " " + REPEATS + 1 : "")
+            + (tensors.isEmpty() ? "" : " " + TENSORS + tensors))
         .strip();
   }
 

@@ -11,6 +11,7 @@ import io.quorate.replication.training.optimizer.ElementwiseOptimizer;
 import io.quorate.replication.training.optimizer.ElementwiseOptimizer.Update;
 import io.quorate.replication.training.optimizer.OptimizerCodec;
 import io.quorate.replication.training.optimizer.ScheduledRateOptimizer;
+import io.quorate.replication.training.optimizer.UnreachedTensorFilter;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
@@ -58,6 +59,8 @@ public final class StepReducer {
   /** True if the optimizer's pass has left only zeros in {@link #sum}. */
   private boolean cleared;
 
+  private volatile List<Integer> tensorLengths = List.of();
+
   public StepReducer(GradientCodec codec, Optimizer optimizer, VectorBlockRunner blocks) {
     this.blocks = blocks;
     this.codec = codec;
@@ -69,6 +72,18 @@ public final class StepReducer {
    */
   public void addBy(ShardSumTree tree) {
     order = tree;
+  }
+
+  /** Sets the tensors that are skipped in a step without their gradient. Any thread. */
+  public void skipUnreached(List<Integer> lengths) {
+    tensorLengths = lengths;
+  }
+
+  private Optimizer tuned(TrainingState state, float[] total, float[][] slots, long step) {
+    return new UnreachedTensorFilter(tensorLengths, codec.isStateful())
+        .applyTo(
+            state.tuning().applyTo(optimizer),
+            new Update(state.parameters(), total, 1, slots, step));
   }
 
   /**
@@ -177,7 +192,7 @@ public final class StepReducer {
     if (reduce.number() != number) {
       begin(reduce.number(), state.parameters().length);
     }
-    return finish(reduce, inUse, sum, state.tuning().applyTo(optimizer));
+    return finish(reduce, inUse, sum, tuned(state, sum, state.slots(), state.step()));
   }
 
   /**
@@ -188,8 +203,9 @@ public final class StepReducer {
   public TrainingState commit(
       MasterEffects.Reduce reduce, boolean inUse, float[] total, Consumer<byte[]> replicas) {
     release();
-    long step = reduce.state().step();
-    Optimizer present = ScheduledRateOptimizer.at(reduce.state().tuning().applyTo(optimizer), step);
+    TrainingState state = reduce.state();
+    long step = state.step();
+    Optimizer present = ScheduledRateOptimizer.at(tuned(state, total, state.slots(), step), step);
     byte[] settings = OptimizerCodec.encode(present, step);
     replicas.accept(settings);
     // A schedule that is asked again might give the master another rate than the replicas.
@@ -223,7 +239,7 @@ public final class StepReducer {
     for (ShardResult result : results) {
       begin(-1, parameters.length);
       add(-1, parameters.length, result, false);
-      Optimizer tuned = state.tuning().applyTo(optimizer);
+      Optimizer tuned = tuned(state, sum, slots, step);
       apply(tuned, new Update(parameters, sum, result.loss().weight(), slots, step));
       step++;
       clocks[result.shard()]++;

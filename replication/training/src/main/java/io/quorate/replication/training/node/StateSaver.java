@@ -14,6 +14,7 @@ import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.core.RunProvenance;
 import io.quorate.replication.training.core.ShardSumTree;
+import io.quorate.replication.training.core.TensorLengthCodec;
 import io.quorate.replication.training.core.TrainingState;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -78,6 +79,12 @@ final class StateSaver {
 
   /** False if the run has resumed a checkpoint with chained sums, such as one of 0.3.0. */
   private boolean allowsTree = true;
+
+  /** False if the run has begun by updating all tensors in each step, as those of 0.4.0 have. */
+  private boolean allowsSkips = true;
+
+  /** The tensors that are skipped in a step without their gradient. */
+  private List<Integer> tensorLengths = List.of();
 
   private boolean closed;
 
@@ -149,8 +156,24 @@ final class StateSaver {
     allowsTree = StateShardCodec.has(checkpoint, StateShardCodec.ORDER);
     keepsData = !run.isOtherRun(checkpoint);
     traits = keepsData ? ModelTraits.in(itsData) : ModelTraits.NONE;
+    allowsSkips =
+        !keepsData
+            || checkpoint.step() == 0
+            || StateShardCodec.has(checkpoint, StateShardCodec.SKIPS);
+    learnTensors(itsData);
     data = itsData;
     return state;
+  }
+
+  private void learnTensors(String description) {
+    String stated = ModelTraits.in(description).tensors();
+    if (allowsSkips && !stated.isEmpty()) {
+      tensorLengths = TensorLengthCodec.decode(stated, parameters);
+    }
+  }
+
+  List<Integer> tensorLengths() {
+    return tensorLengths;
   }
 
   private TrainingState resume(
@@ -205,6 +228,7 @@ final class StateSaver {
     boolean isStated = !ModelTraits.in(itsData).equals(ModelTraits.NONE);
     traits = isStated ? ModelTraits.in(itsData) : traits;
     data = isStated ? itsData : traits.addTo(itsData);
+    learnTensors(itsData);
   }
 
   MasterSettings.Saves saves() {
@@ -313,7 +337,10 @@ final class StateSaver {
       Map<String, String> marked = run.mark(StateShardCodec.metadataOf(save.state(), metadata));
       Map<String, ShardSource> shards =
           StateShardCodec.withRun(
-              StateShardCodec.shards(save.state(), data), lineage(save.step()), order());
+              StateShardCodec.shards(save.state(), data),
+              lineage(save.step()),
+              order(),
+              !tensorLengths.isEmpty());
       snapshotOf(save)
           .map(snapshot -> snapshot.shards().thenAccept(shards::putAll))
           .orElseGet(CompletableFuture::allOf)

@@ -37,7 +37,8 @@ import java.util.concurrent.CompletableFuture;
  * describes the training data in UTF-8, if the workers did so; release 0.1 ignores it. A job whose
  * optimizer has changed also has the shard {@code tuning}: see {@link OptimizerTuning}. A job on a
  * cluster adds the shard {@code lineage}: see {@link RunProvenance}. The shard {@code order}, with
- * the single byte 1, marks a run whose {@link ShardSumTree} is not chained; 0.3.0 ignores it.
+ * the single byte 1, marks a run whose {@link ShardSumTree} is not chained; 0.3.0 ignores it. The
+ * shard {@code skips}, with the same byte, marks a run that skips tensors without a gradient.
  */
 public final class StateShardCodec {
   private static final String JOB = "job";
@@ -46,6 +47,7 @@ public final class StateShardCodec {
   private static final String DATA = "data";
   private static final String LINEAGE = "lineage";
   static final String ORDER = "order";
+  static final String SKIPS = "skips";
   private static final String TUNING = "tuning";
   private static final String SLOT = "slot-";
   private static final String RESIDUAL = "residual-";
@@ -180,8 +182,11 @@ public final class StateShardCodec {
   }
 
   static Map<String, ShardSource> withRun(
-      Map<String, ShardSource> shards, RunProvenance lineage, ShardSumTree order) {
+      Map<String, ShardSource> shards, RunProvenance lineage, ShardSumTree order, boolean skips) {
     Map<String, ShardSource> all = new TreeMap<>(shards);
+    if (skips) {
+      all.put(SKIPS, ShardSource.of(new byte[] {1}));
+    }
     if (!order.chained()) {
       all.put(ORDER, ShardSource.of(new byte[] {1}));
     }

@@ -220,6 +220,7 @@ final class StepReductionDriver {
    * Runs a part of a reduction on its thread, which uses up {@code results} and may yield a state.
    */
   private void run(long number, List<ShardResult> results, Callable<Optional<TrainingState>> part) {
+    reducer.skipUnreached(saver.tensorLengths());
     scope
         .blocking(thread, part)
         .whenComplete((next, failure) -> {

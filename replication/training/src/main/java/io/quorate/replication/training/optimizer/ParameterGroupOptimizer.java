@@ -22,7 +22,7 @@ public final class ParameterGroupOptimizer implements Optimizer {
   private final int size;
   private final List<Part> parts;
 
-  private ParameterGroupOptimizer(int size, List<Part> parts) {
+  ParameterGroupOptimizer(int size, List<Part> parts) {
     this.size = size;
     this.parts = parts;
   }
@@ -52,6 +52,12 @@ public final class ParameterGroupOptimizer implements Optimizer {
   /** The groups, which together have each tensor once. */
   public List<Part> parts() {
     return List.copyOf(parts);
+  }
+
+  /** The groups, if they fit {@code parameters}. */
+  List<Part> partsOf(float[] parameters) {
+    requireSize(parameters);
+    return parts;
   }
 
   /** The kind of an optimizer, which determines the meaning of its state. */
