@@ -178,6 +178,29 @@ class LateOutcomesTest {
   }
 
   @Test
+  void a_long_tail_of_delays_does_not_hide_a_harmful_version_beyond_a_probation() {
+    SplittableRandom random = new SplittableRandom(1);
+    OutcomeRecorder recorder = new OutcomeRecorder("m", TRIAL, ReleaseOptions.defaults());
+    long probationSeconds = 600;
+    for (int call = 0; call < 50 * probationSeconds; call++) {
+      long seconds = call / 50;
+      double share = SHARES[(int) Math.min(seconds / 30, SHARES.length - 1)];
+      boolean isNew = random.nextDouble(100) < share;
+      OutcomeReceipt receipt =
+          recorder.receipt(share, isNew ? "new" : "old", "", seconds * 1_000).orElseThrow();
+      recorder.answered(receipt);
+      long reportedSeconds = seconds + (long) (120 * random.nextExponential());
+      if (reportedSeconds < probationSeconds) {
+        double click = random.nextDouble() < (isNew ? 0.1 : 0.5) ? 1 : 0;
+        recorder.add(receipt, click, reportedSeconds * 1_000);
+      }
+    }
+    OutcomeTally tally = OutcomeTally.NONE.plus(recorder.take().orElseThrow(), probationSeconds);
+
+    assertThat(OutcomeJudge.objection(tally, probationSeconds)).isPresent();
+  }
+
+  @Test
   void outcomes_that_never_come_excuse_a_version_for_an_hour() {
     EvenSplit split = new EvenSplit();
     for (int i = 0; i < 1_001; i++) {

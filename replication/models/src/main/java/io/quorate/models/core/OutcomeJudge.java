@@ -21,7 +21,9 @@ import java.util.stream.Stream;
  *
  * <p>Early outcomes may differ from late ones, so answers count only once they are older than the
  * usual delay of both versions. A delay shows only when its outcomes arrive. Until then, they are
- * missing from the version's share of reported answers, and are assumed to be in its favour.
+ * missing from the version's share of reported answers, and are assumed to be in its favour. The
+ * wait ends early if even the most favourable outcomes of all unreported answers would leave a
+ * loss, since delays with a long tail would otherwise outlast a probation.
  */
 public final class OutcomeJudge {
   private static final double ODDS = 1_000;
@@ -131,7 +133,10 @@ public final class OutcomeJudge {
     OutcomeSample mature = new OutcomeSample(tally, nowSeconds - delaySeconds);
     OutcomeSample old =
         new OutcomeSample(tally, nowSeconds - Math.max(LAST_SECONDS, LAST_DELAYS * delaySeconds));
-    return objection(mature, mature::explainedLoss).or(() -> objection(old, (_, _) -> 0));
+    OutcomeSample young = new OutcomeSample(tally, nowSeconds - delaySeconds / 2);
+    return objection(mature, mature::explainedLoss)
+        .or(() -> objection(old, (_, _) -> 0))
+        .or(() -> objection(young, young::largestExplainedLoss));
   }
 
   private static long usualDelaySeconds(OutcomeTally tally) {

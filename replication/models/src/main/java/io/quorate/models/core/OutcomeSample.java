@@ -52,10 +52,24 @@ final class OutcomeSample {
    * reported answers may be waiting for outcomes with a delay that no outcome has shown yet.
    */
   double explainedLoss(Sum own, Sum stable) {
+    return explainedLoss(own, missingShare(own, stable), stable, missingShare(stable, own));
+  }
+
+  /** The same if every answer is yet to get an outcome; infinite unless the answers are known. */
+  double largestExplainedLoss(Sum own, Sum stable) {
+    return own.count() > own.answers() || stable.count() > stable.answers()
+        ? Double.POSITIVE_INFINITY
+        : explainedLoss(own, unreportedShare(own), stable, unreportedShare(stable));
+  }
+
+  private static double unreportedShare(Sum sum) {
+    return 1 - (double) sum.count() / sum.answers();
+  }
+
+  private double explainedLoss(Sum own, double ownMissing, Sum stable, double stableMissing) {
     double max = Math.max(tally.onTrial().max(), tally.stable().max());
     double min = Math.min(tally.onTrial().min(), tally.stable().min());
-    return missingShare(own, stable) * (max - own.mean())
-        + missingShare(stable, own) * (stable.mean() - min);
+    return ownMissing * (max - own.mean()) + stableMissing * (stable.mean() - min);
   }
 
   /**
