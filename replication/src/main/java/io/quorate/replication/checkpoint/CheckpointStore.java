@@ -128,10 +128,10 @@ public interface CheckpointStore extends Lifecycle {
   /**
    * Completes once running saves have ended, and the archive has the pinned checkpoints of this
    * node, their pins, and the newest of each job. Pins that the archive refuses six times are only
-   * logged. Wait for it before a job on a temporary disk ends. It stays
-   * pending while the archive is unavailable, and until old checkpoints are deleted there or their
-   * deletion has failed. A checkpoint that was archived before this store was opened is read back
-   * once, and uploaded again if it is damaged. Without an archive it only waits for the saves.
+   * logged. Wait for it before a job on a temporary disk ends. It stays pending while the archive
+   * is unavailable, and until old checkpoints are deleted there or their deletion has failed. A
+   * checkpoint that was archived before this store was opened is read back once, and uploaded again
+   * if it is damaged. Without an archive it only waits for the saves.
    *
    * <p>Fails as a running save does. Fails with {@link io.quorate.core.RefusedException} if the
    * store is closed first, or if one of these checkpoints cannot be uploaded, for example because
@@ -217,8 +217,8 @@ public interface CheckpointStore extends Lifecycle {
   CompletableFuture<Void> unpin(CheckpointId id, String holder);
 
   /**
-   * The checkpoints that {@code holder} has pinned, on this node and in the archive if that answers.
-   * {@link #fetch} brings the latter to this node.
+   * The checkpoints that {@code holder} has pinned, on this node and in the archive if that
+   * answers. {@link #fetch} brings the latter to this node.
    */
   CompletableFuture<List<CheckpointId>> pinnedBy(String holder);
 
