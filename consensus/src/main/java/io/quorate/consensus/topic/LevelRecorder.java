@@ -2,6 +2,7 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.Role;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -10,14 +11,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records the level of this release in the log. It marks the place in an older log from which the
- * present rules apply, such as the extension of a delivery. Any member may do so, since a leader of
- * 0.4.0 waits until all members have answered. Thread-safe.
+ * Records levels in the log, from which on their rules apply. Every member supports the level of
+ * 0.4.0, so any member records it at once. The leader records the level of this release when all
+ * members have confirmed it. Thread-safe.
  */
 final class LevelRecorder {
   private static final Logger log = LoggerFactory.getLogger(LevelRecorder.class);
   private static final BrokerCommand RECORD =
       new BrokerCommand.Upgrade(BrokerCommand.Upgrade.LEVEL);
+  private static final BrokerCommand RECORD_LATEST =
+      new BrokerCommand.Upgrade(BrokerCommand.Upgrade.RETRY_LEVEL);
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final Outbound outbound;
@@ -25,25 +29,52 @@ final class LevelRecorder {
   /** True during a {@link #look}. */
   private final AtomicBoolean looking = new AtomicBoolean();
 
+  /** True once the log is known to have the level of 0.4.0. */
   private volatile boolean isRecorded;
+
+  /** True once the log is known to have the level of this release. */
+  private volatile boolean isLatest;
 
   LevelRecorder(RaftNode<TopicCommand, TopicResult, TopicMachine> node, Outbound outbound) {
     this.node = node;
     this.outbound = outbound;
   }
 
-  /** Records the level if the group has a leader, and its log lacks the level. */
-  void look() {
-    if (isRecorded || node.status().leader().isEmpty() || looking.getAndSet(true)) {
+  /** Records the levels that the log lacks, if the group has a leader. */
+  void look(TopicFeatureGate members) {
+    boolean leads = node.status().role() == Role.LEADER;
+    if (isLatest || (isRecorded && !leads)) {
       return;
     }
-    node.read(machine -> machine.core().isUpgraded(), Read.LINEARIZABLE)
-        .thenCompose(
-            upgraded -> upgraded ? CompletableFuture.allOf() : submit(Outbound.NO_DEADLINE))
-        .whenComplete((done, failure) -> {
+    if (node.status().leader().isEmpty() || looking.getAndSet(true)) {
+      return;
+    }
+    (isRecorded ? CompletableFuture.allOf() : recordFormer())
+        .thenCompose(_ -> leads ? recordLatest(members) : CompletableFuture.allOf())
+        .whenComplete((_, failure) -> {
+          isLatest = leads && failure == null;
           note(failure);
           looking.set(false);
         });
+  }
+
+  private CompletableFuture<Void> recordFormer() {
+    return node.read(machine -> machine.core().isUpgraded(), Read.LINEARIZABLE)
+        .thenCompose(
+            upgraded -> upgraded ? CompletableFuture.allOf() : submit(Outbound.NO_DEADLINE))
+        .thenRun(() -> isRecorded = true);
+  }
+
+  /** The record has a deadline, since a member may be downgraded some time after its answer. */
+  private CompletableFuture<Void> recordLatest(TopicFeatureGate members) {
+    return node.read(machine -> machine.core().hasRetryLevel(), Read.LINEARIZABLE)
+        .thenCompose(recorded ->
+            recorded
+                ? CompletableFuture.allOf()
+                : members
+                    .confirmLevel()
+                    .thenCompose(_ -> outbound.submit(RECORD_LATEST, TIMEOUT))
+                    .thenRun(() -> {}));
   }
 
   /** Queues the level in front of this node's next command, unless it is known to be recorded. */

@@ -168,7 +168,7 @@ public final class ReplicatedTopics extends TopicsBus {
           if (node.status().configuration().voters().contains(environment.self())) {
             releases.probe();
           }
-          broker.level().look();
+          broker.level().look(releases);
           host.sessions().expectReaders();
           return expiry.look();
         });

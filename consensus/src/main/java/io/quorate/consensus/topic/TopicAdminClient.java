@@ -38,6 +38,17 @@ record TopicAdminClient(
         machine -> machine.core().read(topic, partition, from, PAGE_BYTES), Read.LOCAL);
   }
 
+  /** As {@link BrokerCore#waitingLetters}, with wall times. */
+  CompletableFuture<List<BrokerCore.Letter>> waitingLetters(
+      String topic, int partition, long from) {
+    return node.read(
+        machine ->
+            machine.core().waitingLetters(topic, partition, from, PAGE_BYTES).stream()
+                .map(machine::inWallTime)
+                .toList(),
+        Read.LOCAL);
+  }
+
   /** As {@link BrokerCore.Hold#read}. */
   CompletableFuture<List<BrokerCore.Item>> page(
       BrokerCore.Hold hold, String topic, int partition, long from) {

@@ -29,15 +29,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Exchanges the wall time and the kind of storage among the members of the topics. For a member
- * that is down, its last answer about the storage counts.
+ * Exchanges the level, the wall time and the kind of storage among the members of the topics. For a
+ * member that is down, its last answer about the storage counts.
  */
 final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Support>, AutoCloseable {
-  /**
-   * Serves 0.4.0 alone, which otherwise never records this level, and copies files into each
-   * snapshot.
-   */
-  private static final int LEVEL = BrokerCommand.Upgrade.LEVEL;
+  private static final int LEVEL = BrokerCommand.Upgrade.RETRY_LEVEL;
 
   private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(1);
 
@@ -107,6 +103,23 @@ final class TopicFeatureGate implements Responder<byte[], TopicFeatureGate.Suppo
     SortedSet<NodeId> others = members.get().members();
     others.remove(self);
     return others;
+  }
+
+  /** Completes if all members answer now that they support the level of this release. */
+  CompletableFuture<Void> confirmLevel() {
+    return members.get().voters().isEmpty()
+        ? CompletableFuture.failedFuture(new RefusedException("the members are not known yet"))
+        : FutureCombinators.each(others(), this::confirmLevel);
+  }
+
+  private CompletableFuture<Void> confirmLevel(NodeId member) {
+    return peers
+        .ask(member, new byte[0], TIMEOUT)
+        .thenAccept(result -> {
+          if (result.answer().stream().noneMatch(support -> support.level() >= LEVEL)) {
+            throw new RefusedException(member + " has not confirmed level " + LEVEL);
+          }
+        });
   }
 
   /** Completes if all members read snapshots that refer to files; fails if one may not. */

@@ -352,6 +352,15 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
     return step.outcomes();
   }
 
+  BrokerCore.Letter inWallTime(BrokerCore.Letter letter) {
+    long millis = letter.timestampMillis();
+    return new BrokerCore.Letter(
+        letter.partition(),
+        letter.sequence(),
+        times == null ? millis : times.wallMillis(millis),
+        letter.message());
+  }
+
   private BrokerEffect withWallTime(BrokerEffect effect) {
     return times == null ? effect : times.withWallTime(effect);
   }

@@ -1,18 +1,15 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.argument.Text;
-import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.GroupStatus;
-import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
@@ -28,18 +25,13 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** The report and the actions of replicated topics. Actions block their callback thread. */
 final class TopicOperations implements Operable {
-  private static final String RESENT = DeadLetters.OPERATOR_GROUP;
-
   private static final int MAX_PEEK_BYTES = 1 << 20;
 
   private final TopicAdminClient adminClient;
@@ -71,7 +63,7 @@ final class TopicOperations implements Operable {
         switch (action) {
           case "peek" -> peek(topic(arguments), arguments);
           case "rewind" -> rewind(topic(arguments), arguments);
-          case "resend" -> alone(arguments, letters -> resend(letters, arguments.flag("execute")));
+          case "resend" -> alone(arguments, letters -> resend(letters, arguments));
           case "discard" -> alone(arguments, letters -> discard(letters, arguments));
           default -> throw new RefusedException("topics have no action " + Text.quote(action));
         });
@@ -115,8 +107,11 @@ final class TopicOperations implements Operable {
         .orElseThrow(() -> new RefusedException("there is no topic " + name));
   }
 
-  /** The newest messages of each partition, or those from a sequence on. */
+  /** The messages from a sequence on; otherwise the waiting letters, or the newest messages. */
   private Report peek(TopicStatus topic, Report arguments) {
+    if (!arguments.has("from") && hasLetters(topic)) {
+      return new DeadLetterOperations(adminClient, topic, arguments).peek();
+    }
     long limit = arguments.number("limit");
     ArgumentBounds.requireAtLeast("limit", limit, 1);
     List<Report> messages = new ArrayList<>();
@@ -213,100 +208,19 @@ final class TopicOperations implements Operable {
     }
   }
 
-  /** Marks the oldest {@code limit} waiting letters as done, if {@code execute} is set. */
+  private boolean hasLetters(TopicStatus topic) {
+    return DeadLetters.waiting(adminClient.status("**").join()).containsKey(topic.topic());
+  }
+
   private Report discard(TopicStatus letters, Report arguments) {
-    long limit = arguments.number("limit");
-    ArgumentBounds.requireAtLeast("limit", limit, 1);
-    if (!DeadLetters.waiting(adminClient.status("**").join()).containsKey(letters.topic())) {
+    if (!hasLetters(letters)) {
       throw new RefusedException(letters.topic() + " is not a dead-letter topic");
     }
-    List<Long> positions = positionsIn(letters);
-    long count = 0;
-    for (int partition = 0; partition < positions.size(); partition++) {
-      TopicStatus.Stored stored = letters.partitions().get(partition);
-      long from = Math.max(positions.get(partition), stored.fromSequence());
-      long more = Math.min(limit - count, stored.toSequence() - from);
-      positions.set(partition, from + more);
-      count += more;
-    }
-    if (arguments.flag("execute")) {
-      adminClient.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions)).join();
-    }
-    return Report.of("letters", count);
+    return new DeadLetterOperations(adminClient, letters, arguments).discard();
   }
 
-  /** The first waiting letter of each partition. */
-  private static List<Long> positionsIn(TopicStatus letters) {
-    List<Long> positions = new ArrayList<>();
-    GroupStatus resent = letters.groups().get(RESENT);
-    for (int partition = 0; partition < letters.partitions().size(); partition++) {
-      positions.add(resent == null ? 0 : resent.positions().get(partition).sequence());
-    }
-    return positions;
-  }
-
-  /** Returns the waiting letters of a dead-letter topic to their topics. */
-  private Report resend(TopicStatus letters, boolean execute) {
-    if (execute) {
-      adminClient.broker().level().precede(Outbound.NO_DEADLINE);
-    }
-    Map<String, Long> counts = new TreeMap<>();
-    try {
-      resend(letters, execute, letter -> resend(letter, execute, counts));
-    } catch (CompletionException e) {
-      if (!execute
-          || counts.isEmpty()
-          || !(FailureInspector.cause(e) instanceof RefusedException refused)) {
-        throw e;
-      }
-      throw new IndeterminateException(
-          "only the earlier letters were sent: " + refused.getMessage(), refused);
-    }
-    List<Report> targets = new ArrayList<>();
-    counts.forEach((topic, count) -> targets.add(Report.of("topic", topic).with("letters", count)));
-    // Serves 0.4.0 alone, whose command line prints a wrong plan without the flag.
-    return Report.of("targets", targets).with("onlyFailedGroups", true);
-  }
-
-  private void resend(TopicStatus letters, boolean execute, Consumer<Message> send) {
-    List<Long> positions = positionsIn(letters);
-    Runnable record =
-        () -> adminClient.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions)).join();
-    for (int partition = 0; partition < positions.size(); partition++) {
-      // A letter that fails again comes after the end, and is left for the next call.
-      long end = letters.partitions().get(partition).toSequence();
-      while (positions.get(partition) < end) {
-        List<BrokerCore.Item> page =
-            adminClient
-                .page(letters.topic(), OptionalInt.of(partition), positions.get(partition))
-                .join();
-        if (execute) {
-          // No letter is sent unless its position can be recorded.
-          record.run();
-        }
-        try {
-          for (BrokerCore.Item item : page.stream().filter(it -> it.sequence() < end).toList()) {
-            send.accept(item.message());
-            positions.set(partition, item.sequence() + 1);
-          }
-          if (page.isEmpty() || page.get(page.size() - 1).sequence() >= end) {
-            positions.set(partition, end);
-          }
-        } finally {
-          if (execute) {
-            record.run();
-          }
-        }
-      }
-    }
-  }
-
-  private void resend(Message letter, boolean execute, Map<String, Long> counts) {
-    Optional<DeadLetterReason> reason = DeadLetterReason.of(letter);
-    reason.ifPresent(known -> counts.merge(known.topic(), 1L, Long::sum));
-    if (execute && reason.isPresent()) {
-      adminClient.submit(new BrokerCommand.Requeue(letter)).join();
-    }
+  private Report resend(TopicStatus letters, Report arguments) {
+    return new DeadLetterOperations(adminClient, letters, arguments).resend();
   }
 
   @Override

@@ -18,8 +18,10 @@ import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
@@ -205,6 +207,81 @@ class JobCampaignTest {
 
       assertThat(run.runs).containsExactlyInAnyOrderElementsOf(run.accepted);
       assertThat(run.overlaps).isEmpty();
+    }
+  }
+
+  /**
+   * Handlers ignore some events, fail for one tenant for ten minutes, hang once, and have one busy
+   * key. Returns the violations.
+   */
+  private static List<String> playTenants(Run run) {
+    Map<String, List<Integer>> handled = new TreeMap<>();
+    Set<String> hung = new TreeSet<>();
+    for (int member = 0; member < run.nodes.size(); member++) {
+      EventLoop loop = run.nodes.get(member).environment().eventLoop("work");
+      AsyncSubscriber.Handler worker =
+          job -> {
+            String key = job.message().key().orElseThrow();
+            int number = Integer.parseInt(job.message().text());
+            CompletableFuture<Void> done = new CompletableFuture<>();
+            if (key.equals("ignored")) {
+              done.complete(null);
+            } else if (key.startsWith("a") && run.databaseIsDown) {
+              throw new IllegalStateException("the database of tenant a is down");
+            } else if (number != 7 || !hung.add(key)) {
+              handled.computeIfAbsent(key, _ -> new ArrayList<>()).add(number);
+              loop.schedule(50_000_000, () -> done.complete(null));
+            }
+            return done;
+          };
+      SubscribeOptions options =
+          SubscribeOptions.group("workers")
+              .withConcurrency(4)
+              .withHandlingLimit(Duration.ofMinutes(1));
+      run.sim.await(run.bus(member).subscribe("jobs", options, AsyncSubscriber.of(worker)), LIMIT);
+    }
+
+    Map<String, List<Integer>> published = new TreeMap<>();
+    run.databaseIsDown = true;
+    for (int number = 0; number < 900; number++) {
+      boolean isBurst = number >= 100 && number < 700;
+      String key = isBurst ? "busy" : (number % 2 == 0 ? "a" : "b") + run.random.nextInt(10);
+      published.computeIfAbsent(key, _ -> new ArrayList<>()).add(number);
+      run.bus(0).publish("jobs", Message.of("" + number).withKey(key));
+      if (!isBurst) {
+        run.bus(0).publish("jobs", Message.of("0").withKey("ignored"));
+        run.sim.run(Duration.ofSeconds(2));
+      }
+    }
+    run.databaseIsDown = false;
+    run.sim.run(Duration.ofSeconds(70));
+
+    List<String> violations = new ArrayList<>();
+    if (run.sim.await(run.bus(0).topics("quorate-failed.*"), LIMIT).size() > 0) {
+      violations.add("dead letters");
+    }
+    if (run.lag() > 0) {
+      violations.add("not caught up");
+    } else if (!handled.equals(published)) {
+      violations.add("keys out of order: " + handled);
+    }
+    return violations;
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void an_outage_of_one_tenant_makes_no_dead_letter_reorders_no_key_and_ends_soon(long seed) {
+    try (Run run = complete(seed)) {
+      assertThat(playTenants(run)).isEmpty();
+    }
+  }
+
+  /** The control: the broker keeps the rules of 0.4.0 until each member has confirmed its level. */
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void under_the_former_level_that_outage_makes_no_dead_letter_but_ends_late(long seed) {
+    try (Run run = new Run(seed)) {
+      assertThat(playTenants(run)).containsExactly("not caught up");
     }
   }
 

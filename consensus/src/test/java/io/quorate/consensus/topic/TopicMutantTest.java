@@ -138,8 +138,8 @@ class TopicMutantTest {
           new Bug(
               "later messages of a key do not wait for a failed one",
               BUS + "broker.Cursor",
-              "message.sequence && later.key.equals(message.key)",
-              "message.sequence && later.key.isEmpty()",
+              "if (later.sequence > message.sequence) {",
+              "if (later.key.isEmpty()) {",
               List.of("was given", "settled")),
           new Bug(
               "a snapshot refers to files that are not synced",

@@ -1,11 +1,13 @@
 package io.quorate.kafka;
 
 import io.quorate.core.argument.Text;
+import io.quorate.core.pubsub.DeadLetterLog;
 import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.Gap;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +26,8 @@ final class DeadLetterWriter {
 
   /** True if the last dead letter could not be stored: the same reason is logged once. */
   private final AtomicBoolean failing = new AtomicBoolean();
+
+  private final DeadLetterLog letterLog = new DeadLetterLog();
 
   DeadLetterWriter(
       KafkaBus bus, UnsettledMessageBuffer buffer, SubscriberDispatcher dispatcher, String group) {
@@ -62,11 +66,13 @@ final class DeadLetterWriter {
                     letters,
                     item.bytes,
                     (name, options) -> KafkaRecordMapper.deadLetter(name, turn.record(), why)))
-        .whenComplete((receipt, failure) -> stored(item, letters, failure));
+        .whenComplete((receipt, failure) -> stored(item, letters, why, failure));
   }
 
-  private void stored(UnsettledMessageBuffer.Item item, String letters, Throwable failure) {
+  private void stored(
+      UnsettledMessageBuffer.Item item, String letters, DeadLetterReason why, Throwable failure) {
     if (failure == null) {
+      letterLog.stored(letters, why, TimeUnit.NANOSECONDS.toMillis(bus.nowNanos()));
       failing.set(false);
       buffer.gone(item);
     } else {

@@ -41,10 +41,10 @@ final class KafkaDelivery implements Delivery {
     }
   }
 
-  /** Fails the message for the subscriber, unless it is already settled. */
-  void failIfOpen(Duration delay, String reason) {
+  /** Fails the message after an exception of the subscriber, unless it is already settled. */
+  void failIfOpen(Duration retryDelay, String reason, boolean forGood) {
     if (settle()) {
-      reader.fail(turn, delay, reason, false);
+      reader.fail(turn, reader.buffer().countException(turn, retryDelay), reason, forGood);
     }
   }
 
@@ -127,6 +127,11 @@ final class KafkaDelivery implements Delivery {
   @Override
   public Message message() {
     return message;
+  }
+
+  @Override
+  public boolean isDeletion() {
+    return turn.record().value() == null && turn.record().key() != null;
   }
 
   @Override

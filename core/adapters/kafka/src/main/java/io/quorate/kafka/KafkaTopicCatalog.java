@@ -27,6 +27,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.CreateTopicsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.common.KafkaFuture;
@@ -37,6 +38,8 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.errors.InvalidReplicationFactorException;
+import org.apache.kafka.common.errors.PolicyViolationException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.slf4j.Logger;
@@ -323,19 +326,36 @@ final class KafkaTopicCatalog implements AutoCloseable {
   /** Creates a topic of the bus itself with one partition, unless the topic exists. */
   synchronized void createOwn(String name, Map<String, String> config) {
     if (!exists(name)) {
-      createInKafka(replication().newTopic(names.outside(name), 1, config));
+      createInKafka(newTopic(names.outside(name), 1, config));
     }
   }
 
-  private TopicReplication replication() {
-    List<Node> brokers =
+  private NewTopic newTopic(String name, int partitions, Map<String, String> config) {
+    List<Node> running =
         List.copyOf(
             get(
                 "cannot list the brokers",
                 clients.admin().describeCluster().nodes(),
                 options.timeout()));
-    return new TopicReplication(
-        brokers.size(), brokers.isEmpty() ? Map.of() : settingsOf(brokers.get(0)));
+    Map<String, String> defaults = running.isEmpty() ? Map.of() : settingsOf(running.getFirst());
+    return TopicReplication.of(running.size(), defaults, replicas -> hasRoomFor(name, replicas))
+        .newTopic(name, partitions, config);
+  }
+
+  /** Kafka lists no broker that restarts, but places replicas on it. */
+  private boolean hasRoomFor(String name, int replicas) {
+    List<NewTopic> trial = List.of(new NewTopic(name, 1, (short) replicas));
+    try {
+      get(
+          "cannot create topic " + name,
+          clients.admin().createTopics(trial, new CreateTopicsOptions().validateOnly(true)).all(),
+          options.timeout());
+      return true;
+    } catch (RefusedException e) {
+      // The creation itself reports any other obstacle, such as a missing right.
+      return !(e.getCause() instanceof InvalidReplicationFactorException
+          || e.getCause() instanceof PolicyViolationException);
+    }
   }
 
   private Map<String, String> settingsOf(Node broker) {
@@ -451,8 +471,7 @@ final class KafkaTopicCatalog implements AutoCloseable {
   }
 
   private NewTopic toKafka(String topic, TopicOptions wish) {
-    return replication()
-        .newTopic(names.outside(topic), wish.partitions(), TopicConfigMapper.of(wish));
+    return newTopic(names.outside(topic), wish.partitions(), TopicConfigMapper.of(wish));
   }
 
   /** Refuses options that Kafka cannot keep. */

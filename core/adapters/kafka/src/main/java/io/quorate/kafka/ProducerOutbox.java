@@ -77,6 +77,9 @@ final class ProducerOutbox {
       throw new RefusedException(
           "message without a key for topic " + topic + ", which is compacted");
     }
+    if (compacted && message.isEmptyValue()) {
+      throw Message.refusalOfEmptyValue(topic);
+    }
     return KafkaRecordMapper.of(name, message, compacted, own);
   }
 

@@ -2,9 +2,9 @@ package io.quorate.kafka;
 
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.Message;
-import io.quorate.core.pubsub.RetryBackoff;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
+import io.quorate.core.pubsub.SubscriberFailureLog;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -26,7 +26,7 @@ final class SubscriberDispatcher {
   private final SubscribeOptions options;
   private final Subscriber subscriber;
   private final Executor thread;
-  private final RetryBackoff backoff;
+  private final SubscriberFailureLog failures;
   private final AtomicBoolean serving = new AtomicBoolean();
 
   /**
@@ -49,7 +49,7 @@ final class SubscriberDispatcher {
     this.reader = reader;
     this.buffer = buffer;
     this.options = options;
-    this.backoff = new RetryBackoff(options, reader.nowNanos());
+    this.failures = new SubscriberFailureLog(options);
     this.subscriber = subscriber;
     this.thread = thread;
   }
@@ -124,12 +124,10 @@ final class SubscriberDispatcher {
     KafkaDelivery delivery = new KafkaDelivery(reader, turn, message);
     try {
       subscriber.onDelivery(delivery);
-      backoff.succeeded(reader.nowNanos());
     } catch (Throwable e) {
       // An exception affects only this subscriber.
-      String failure = FailureInspector.text(e);
-      log.debug("subscriber threw delivery={} failure={}", delivery, failure);
-      delivery.failIfOpen(backoff.delayAfter(turn.attempt(), reader.nowNanos()), failure);
+      failures.threw(delivery, e, reader.nowNanos());
+      delivery.failIfOpen(options.retryDelay(), FailureInspector.text(e), options.rejects(e));
     }
     if (options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC) {
       delivery.ackIfOpen();

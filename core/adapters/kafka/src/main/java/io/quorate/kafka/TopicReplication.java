@@ -3,6 +3,7 @@ package io.quorate.kafka;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.IntPredicate;
 import org.apache.kafka.clients.admin.NewTopic;
 
 /**
@@ -14,6 +15,15 @@ import org.apache.kafka.clients.admin.NewTopic;
 record TopicReplication(int brokers, Map<String, String> defaults) {
   private static final int REPLICAS = 3;
   private static final String IN_SYNC = "min.insync.replicas";
+
+  /** Counts the {@code running} brokers, and further ones if Kafka accepts that many replicas. */
+  static TopicReplication of(int running, Map<String, String> defaults, IntPredicate accepts) {
+    int brokers = Math.max(running, REPLICAS);
+    while (brokers > running && !accepts.test(brokers)) {
+      brokers--;
+    }
+    return new TopicReplication(brokers, defaults);
+  }
 
   /** With two replicas, a second required copy would stop publishers whenever a broker restarts. */
   NewTopic newTopic(String name, int partitions, Map<String, String> config) {

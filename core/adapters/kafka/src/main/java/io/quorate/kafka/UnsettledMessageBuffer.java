@@ -1,7 +1,9 @@
 package io.quorate.kafka;
 
 import io.quorate.core.pubsub.Redelivery;
+import io.quorate.core.pubsub.RetryBackoff;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -70,6 +72,9 @@ final class UnsettledMessageBuffer {
 
     private State state = State.READY;
     private int failures;
+
+    /** The failures that do not count against the default limit. */
+    private int exceptions;
 
     /** Increases when the subscriber loses the message. */
     private int turn;
@@ -387,6 +392,13 @@ final class UnsettledMessageBuffer {
     }
   }
 
+  /** Records that the subscriber has thrown, before {@link #fail}; returns the delay. */
+  synchronized Duration countException(Turn turn, Duration retryDelay) {
+    return counts(turn) && RetryBackoff.doubles(turn.item().part.redelivery)
+        ? RetryBackoff.doubled(retryDelay, ++turn.item().exceptions)
+        : RetryBackoff.tenfold(retryDelay, turn.attempt());
+  }
+
   /** The outcome for a message that has failed. */
   enum Fate {
     /** The message no longer belonged to the subscriber. */
@@ -406,7 +418,9 @@ final class UnsettledMessageBuffer {
     Item item = turn.item();
     item.failures++;
     holdBack(item);
-    if (forGood || item.failures >= item.part.redelivery.maxDeliveries()) {
+    if (forGood
+        || item.failures - item.exceptions >= item.part.redelivery.maxDeliveries()
+        || item.failures >= RetryBackoff.mostDeliveries(item.part.redelivery)) {
       move(item, State.GIVEN_UP);
       return Fate.GIVEN_UP;
     }

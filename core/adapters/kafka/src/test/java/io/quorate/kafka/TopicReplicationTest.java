@@ -28,4 +28,13 @@ class TopicReplicationTest {
     assertThat(topic.replicationFactor()).isEqualTo(factor);
     assertThat(topic.configs().get("min.insync.replicas")).isEqualTo(inSync);
   }
+
+  @ParameterizedTest
+  @CsvSource({"2, 3, 3", "1, 3, 3", "1, 2, 2", "1, 1, 1", "4, 5, 3"})
+  void brokers_that_restart_get_replicas_too(int running, int registered, short factor) {
+    TopicReplication replication =
+        TopicReplication.of(running, Map.of(), replicas -> replicas <= registered);
+
+    assertThat(replication.newTopic("orders", 1, Map.of()).replicationFactor()).isEqualTo(factor);
+  }
 }

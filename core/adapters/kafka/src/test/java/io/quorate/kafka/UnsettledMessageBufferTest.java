@@ -3,6 +3,7 @@ package io.quorate.kafka;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.pubsub.Redelivery;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
@@ -50,6 +51,24 @@ class UnsettledMessageBufferTest {
             UnsettledMessageBuffer.Turn.class,
             turn -> assertThat(turn.record().offset()).isEqualTo(1_499));
     assertThat(buffer.take(0, true)).isNull();
+  }
+
+  @Test
+  void exceptions_have_twenty_deliveries_by_default_with_delays_of_at_most_a_minute() {
+    buffer.assign(new UnsettledMessageBuffer.Part(WHERE, "t", 1, Redelivery.defaults()));
+    add(0, 1);
+    long nowNanos = 0;
+
+    for (int attempt = 1; attempt <= 20; attempt++) {
+      var turn = (UnsettledMessageBuffer.Turn) buffer.take(nowNanos, true);
+      Duration delay = buffer.countException(turn, Duration.ofSeconds(1));
+      nowNanos += delay.toNanos();
+
+      assertThat(delay.toSeconds()).isEqualTo(Math.min(60, 1 << (attempt - 1)));
+      assertThat(buffer.fail(turn, nowNanos, false) == UnsettledMessageBuffer.Fate.GIVEN_UP)
+          .isEqualTo(attempt == 20);
+      buffer.giveCredit();
+    }
   }
 
   @Test

@@ -34,6 +34,11 @@ record TracedDelivery(Delivery delivery, Span span) implements Delivery {
   }
 
   @Override
+  public boolean isDeletion() {
+    return delivery.isDeletion();
+  }
+
+  @Override
   public int attempt() {
     return delivery.attempt();
   }

@@ -15,6 +15,15 @@ import java.util.concurrent.CompletableFuture;
 public interface Delivery {
   Message message();
 
+  /**
+   * Returns whether the message deletes its key from a compacted topic.
+   *
+   * @since 0.5.0
+   */
+  default boolean isDeletion() {
+    return false;
+  }
+
   String topic();
 
   /** The partition of the topic, from 0. */

@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub;
 
+import io.quorate.core.RefusedException;
 import io.quorate.core.argument.Text;
 import io.quorate.core.pubsub.broker.BrokerLimits;
 import io.quorate.core.pubsub.broker.MessageAccessHolder;
@@ -18,6 +19,9 @@ import java.util.TreeMap;
 public final class Message {
   static final SortedMap<String, String> NO_HEADERS =
       Collections.unmodifiableSortedMap(new TreeMap<>());
+
+  /** By its identity, marks an empty payload that a publisher has given as a value. */
+  private static final byte[] EMPTY_VALUE = new byte[0];
 
   private static final Instant LAST_TIME = Instant.parse("9999-12-31T23:59:59.999Z");
 
@@ -63,17 +67,18 @@ public final class Message {
 
   /** A message without key and headers; {@code payload} is copied. */
   public static Message of(byte[] payload) {
-    return new Message("", NO_HEADERS, payload.clone(), null);
+    return wrap(payload.clone());
   }
 
   /** As {@link #of(byte[])} without a copy: do not change {@code payload} afterwards. */
   public static Message wrap(byte[] payload) {
-    return new Message("", NO_HEADERS, Objects.requireNonNull(payload, "payload"), null);
+    Objects.requireNonNull(payload, "payload");
+    return new Message("", NO_HEADERS, payload.length == 0 ? EMPTY_VALUE : payload, null);
   }
 
   /** A message whose payload is {@code text} in UTF-8. */
   public static Message of(String text) {
-    return new Message("", NO_HEADERS, text.getBytes(StandardCharsets.UTF_8), null);
+    return wrap(text.getBytes(StandardCharsets.UTF_8));
   }
 
   /**
@@ -92,9 +97,34 @@ public final class Message {
         Text.excerpt(key, key.length()), Collections.unmodifiableSortedMap(sorted), payload, null);
   }
 
-  /** A message without payload, which deletes {@code key} from a compacted topic. */
+  /**
+   * A message without payload, which deletes {@code key} from a compacted topic. Such a topic
+   * refuses any other message with an empty payload, unless a bus has delivered it.
+   */
   public static Message tombstone(String key) {
-    return of(new byte[0]).withKey(key);
+    return new Message("", NO_HEADERS, new byte[0], null).withKey(key);
+  }
+
+  /**
+   * Returns whether a compacted topic would mistake this message for a {@link #tombstone}, for
+   * implementations of {@link MessageBus}.
+   *
+   * @hidden
+   */
+  public boolean isEmptyValue() {
+    return payload == EMPTY_VALUE && !key.isEmpty();
+  }
+
+  /**
+   * The failure for an {@linkplain #isEmptyValue empty value} in the compacted {@code topic}.
+   *
+   * @hidden
+   */
+  public static RefusedException refusalOfEmptyValue(String topic) {
+    return new RefusedException(
+        "an empty value would delete its key from the compacted topic "
+            + topic
+            + "; publish Message.tombstone(key) to delete it, or a value of at least one byte");
   }
 
   /** As {@link #of(byte[])}, and takes ownership of {@code payload}. */

@@ -7,16 +7,23 @@ import java.util.Optional;
 /**
  * Options for messages that are not acknowledged; without effect on {@link TopicKind#MEMORY}.
  *
- * <p>The retry delays of a subscriber that throws end as soon as its group handles a message. A
- * delay that is passed to {@link Delivery#nack} never changes. The default dead-letter topic is
- * created with its first letter, and stays when its source is deleted.
+ * <p>Under the default limit of 5, a message for which the subscriber throws has 20 deliveries. Its
+ * delays double up to 60 times the subscription's retry delay, so they outlast 14 minutes by
+ * default. Under a limit of 1,000 or more, they double too. Under any other limit, each delay is
+ * ten times the previous one. No delay grows beyond ten minutes, and a delay that is passed
+ * to {@link Delivery#nack} never changes.
+ *
+ * <p>The default dead-letter topic is created with its first letter, and stays when its source is
+ * deleted.
  *
  * @param maxDeliveries how often a message may fail (refused by {@code nack}, not settled in time,
- *     or in the hands of a subscriber that died) before it is given up; at least 1
+ *     or in the hands of a subscriber that died) before it is given up; at least 1. Exceptions
+ *     count too, unless the limit is 5
  * @param ackTimeout how long a subscriber may take to settle a message; at least a millisecond
  * @param maxUnsettled messages of one partition that one group may have handed out or held back; no
  *     more are handed out beyond it. A key that is held back counts with at most a sixteenth of
- *     this limit once other messages need the room. At least 1
+ *     this limit once other messages need the room. The default grows to 100,000 while messages
+ *     wait for a retry. At least 1
  * @param deadLetterTopic where messages go that are given up, with a {@link DeadLetterReason};
  *     created with the topic if need be. Empty for {@link DeadLetters#defaultTopicOf}
  */

@@ -3,39 +3,57 @@ package io.quorate.core.pubsub;
 import java.time.Duration;
 
 /**
- * The delays after which a subscriber gets its failed messages again, for implementations of a bus.
- * While the subscriber only fails, the cause is probably an outage, so each delay is ten times the
- * previous one, up to ten minutes. While it handles other messages, the cause is the message, which
- * should become a dead letter soon. Thread-safe.
+ * The delays after which a subscriber gets a message again for which it has thrown, for
+ * implementations of a bus. A delay depends on the attempts of its message alone.
+ *
+ * <p>The replicated state of a broker depends on {@link #doubled} and on the limits here.
  *
  * @hidden
  * @since 0.4.0
  */
 public final class RetryBackoff {
+  private static final int DEFAULT_LIMIT = 5;
+
+  /** Outlasts ten minutes even if four of the deliveries are lost, and so have no delay. */
+  private static final int MOST_DELIVERIES_BY_DEFAULT = 20;
+
+  /** Outlasts 16 hours even with short delays. */
+  private static final int AMPLE_LIMIT = 1_000;
+
   private static final long MAX_NANOS = Duration.ofMinutes(10).toNanos();
-  private static final int FACTOR = 10;
+  private static final int MAX_GROWTH = 60;
 
-  private final long firstNanos;
-  private volatile long succeededNanos;
+  private RetryBackoff() {}
 
-  /** Creates the delays of a subscriber that begins at {@code nowNanos}. */
-  public RetryBackoff(SubscribeOptions options, long nowNanos) {
-    this.firstNanos = options.retryDelay().toNanos();
-    this.succeededNanos = nowNanos - firstNanos;
+  /** Returns whether exceptions have more attempts than {@code maxDeliveries}. */
+  public static boolean hasDefaultLimit(Redelivery redelivery) {
+    return redelivery.maxDeliveries() == DEFAULT_LIMIT;
   }
 
-  /** Records that the subscriber has handled a message. */
-  public void succeeded(long nowNanos) {
-    succeededNanos = nowNanos;
+  /** Returns whether the attempts suffice for {@link #doubled} delays. */
+  public static boolean doubles(Redelivery redelivery) {
+    return hasDefaultLimit(redelivery) || redelivery.maxDeliveries() >= AMPLE_LIMIT;
   }
 
-  /** The delay for a message that has just failed in {@code attempt}, counted from 1. */
-  public Duration delayAfter(int attempt, long nowNanos) {
-    long nanos = firstNanos;
-    if (nowNanos - succeededNanos >= firstNanos) {
-      for (int i = 1; i < attempt && nanos > 0 && nanos < MAX_NANOS; i++) {
-        nanos = Math.min(nanos * FACTOR, MAX_NANOS);
-      }
+  /** The limit for the failures of all kinds together. */
+  public static int mostDeliveries(Redelivery redelivery) {
+    return hasDefaultLimit(redelivery) ? MOST_DELIVERIES_BY_DEFAULT : redelivery.maxDeliveries();
+  }
+
+  /** The delay after exception number {@code count}, from 1. */
+  public static Duration doubled(Duration first, int count) {
+    return grown(first, count, 2, Math.min(MAX_GROWTH * first.toNanos(), MAX_NANOS));
+  }
+
+  /** The delay for few attempts, and at a broker of 0.4.0, after {@code attempt}, from 1. */
+  public static Duration tenfold(Duration first, int attempt) {
+    return grown(first, attempt, 10, MAX_NANOS);
+  }
+
+  private static Duration grown(Duration first, int count, int factor, long maxNanos) {
+    long nanos = first.toNanos();
+    for (int i = 1; i < count && nanos > 0 && nanos < maxNanos; i++) {
+      nanos = Math.min(nanos * factor, maxNanos);
     }
     return Duration.ofNanos(nanos);
   }

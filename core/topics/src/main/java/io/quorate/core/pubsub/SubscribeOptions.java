@@ -3,6 +3,7 @@ package io.quorate.core.pubsub;
 import io.quorate.core.argument.Text;
 import io.quorate.core.pubsub.broker.BrokerLimits;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
@@ -21,13 +22,14 @@ import java.util.Optional;
  *     some. 1 to 65,536
  * @param acknowledgement selects automatic or manual acknowledgement
  * @param retryDelay after which a message comes again when the subscriber has thrown; 0 to 1 day.
- *     While the subscriber only fails, each further delay is ten times as long, up to ten minutes
+ *     Further delays of the message grow; see {@link Redelivery}
  * @param handlingLimit how long {@link Subscriber#onDelivery} may take for one message before
  *     others of the group are given it, where the bus acknowledges and the topic's {@link
  *     Redelivery#ackTimeout} is shorter: the bus asks the broker for more time as long as the
  *     subscriber is at work. 0 to 365 days
  * @param concurrency the most messages that the subscriber handles at once, never two of one key; 1
  *     to 1,024, and no more than {@code credits} take effect
+ * @param rejectOn the exceptions, with their subclasses, that make a dead letter at once
  */
 public record SubscribeOptions(
     Optional<String> group,
@@ -36,7 +38,8 @@ public record SubscribeOptions(
     Acknowledgement acknowledgement,
     Duration retryDelay,
     Duration handlingLimit,
-    int concurrency) {
+    int concurrency,
+    List<Class<? extends Throwable>> rejectOn) {
   private static final Duration HANDLING_LIMIT = Duration.ofHours(1);
 
   /** Equal to {@link StartPosition#LATEST}; its identity shows that no start was chosen. */
@@ -55,6 +58,7 @@ public record SubscribeOptions(
     Objects.requireNonNull(acknowledgement, "acknowledgement");
     Objects.requireNonNull(retryDelay, "retryDelay");
     Objects.requireNonNull(handlingLimit, "handlingLimit");
+    rejectOn = List.copyOf(rejectOn);
     group.ifPresent(name -> Text.requireName("group", name));
     if (credits < 1 || credits > BrokerLimits.MAX_CREDITS) {
       throw new IllegalArgumentException(
@@ -84,7 +88,8 @@ public record SubscribeOptions(
         Acknowledgement.AUTOMATIC,
         Duration.ofSeconds(1),
         HANDLING_LIMIT,
-        1);
+        1,
+        List.of());
   }
 
   /** As {@link #defaults}, as a member of {@code group}, which begins with all that is there. */
@@ -102,7 +107,8 @@ public record SubscribeOptions(
         acknowledgement,
         retryDelay,
         handlingLimit,
-        concurrency);
+        concurrency,
+        rejectOn);
   }
 
   /**
@@ -112,32 +118,59 @@ public record SubscribeOptions(
    */
   public SubscribeOptions withConcurrency(int concurrency) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
+  }
+
+  /**
+   * Makes a message a dead letter at once if the subscriber throws one of {@code exceptions}, or
+   * its future fails with one. Subclasses count, and causes do not.
+   *
+   * @since 0.5.0
+   */
+  public SubscribeOptions withRejectOn(List<Class<? extends Throwable>> exceptions) {
+    return new SubscribeOptions(
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, exceptions);
+  }
+
+  /**
+   * Returns whether {@code failure} is among {@link #rejectOn}.
+   *
+   * @since 0.5.0
+   */
+  public boolean rejects(Throwable failure) {
+    return rejectOn.stream().anyMatch(type -> type.isInstance(failure));
   }
 
   public SubscribeOptions withStart(StartPosition start) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
   }
 
   public SubscribeOptions withCredits(int credits) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
   }
 
   /** The subscriber settles each delivery itself. */
   public SubscribeOptions acknowledgedByHand() {
     return new SubscribeOptions(
-        group, start, credits, Acknowledgement.MANUAL, retryDelay, handlingLimit, concurrency);
+        group,
+        start,
+        credits,
+        Acknowledgement.MANUAL,
+        retryDelay,
+        handlingLimit,
+        concurrency,
+        rejectOn);
   }
 
   public SubscribeOptions withRetryDelay(Duration retryDelay) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
   }
 
   public SubscribeOptions withHandlingLimit(Duration handlingLimit) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency);
+        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
   }
 }

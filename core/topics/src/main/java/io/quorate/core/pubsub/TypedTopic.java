@@ -3,10 +3,13 @@ package io.quorate.core.pubsub;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.evolution.EvolvingCodec;
 import io.quorate.core.future.FailureInspector;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,12 +38,15 @@ public final class TypedTopic<T> {
 
   private final MessageBus bus;
   private final String name;
-  private final Codec<T> codec;
+  private final Function<T, Message> encoder;
+  private final Function<Delivery, T> decoder;
 
-  private TypedTopic(MessageBus bus, String name, Codec<T> codec) {
+  private TypedTopic(
+      MessageBus bus, String name, Function<T, Message> encoder, Function<Delivery, T> decoder) {
     this.bus = Objects.requireNonNull(bus, "bus");
     this.name = TopicPattern.requireTopic(name);
-    this.codec = EvolvingCodec.forValues(Objects.requireNonNull(codec, "codec"));
+    this.encoder = encoder;
+    this.decoder = decoder;
   }
 
   /**
@@ -49,7 +55,36 @@ public final class TypedTopic<T> {
    * @throws IllegalArgumentException if the name is malformed
    */
   public static <T> TypedTopic<T> of(MessageBus bus, String name, Codec<T> codec) {
-    return new TypedTopic<>(bus, name, codec);
+    Codec<T> values = EvolvingCodec.forValues(Objects.requireNonNull(codec, "codec"));
+    return new TypedTopic<>(
+        bus, name, value -> Message.of(values.encode(value)), delivery -> decode(values, delivery));
+  }
+
+  private static <T> T decode(Codec<T> codec, Delivery delivery) {
+    if (delivery.isDeletion()) {
+      throw new IllegalArgumentException(
+          "the message deletes its key; subscribe through withDeletions(), or let the listener take"
+              + " an Optional");
+    }
+    return Objects.requireNonNull(
+        codec.decode(delivery.message().bytes()), "the codec returned null");
+  }
+
+  /**
+   * This compacted topic, with an empty {@code Optional} for the deletion of a key. Otherwise a
+   * deletion becomes a dead letter.
+   *
+   * @since 0.5.0
+   */
+  public TypedTopic<Optional<T>> withDeletions() {
+    return new TypedTopic<>(
+        bus,
+        name,
+        value -> value.map(encoder).orElseGet(() -> Message.received("", Map.of(), new byte[0])),
+        delivery ->
+            delivery.message().payload().hasRemaining()
+                ? Optional.of(decoder.apply(delivery))
+                : Optional.empty());
   }
 
   /** As {@link MessageBus#publish}, without a key. */
@@ -62,8 +97,18 @@ public final class TypedTopic<T> {
     return bus.publish(name, messageOf(value).withKey(key));
   }
 
+  /**
+   * Publishes the message that {@code details} makes of the encoded value, for example with a key,
+   * headers or a delivery time.
+   *
+   * @since 0.5.0
+   */
+  public CompletableFuture<Receipt> publishWith(T value, UnaryOperator<Message> details) {
+    return bus.publish(name, details.apply(messageOf(value)));
+  }
+
   private Message messageOf(T value) {
-    return Message.of(codec.encode(Objects.requireNonNull(value, "value")));
+    return encoder.apply(Objects.requireNonNull(value, "value"));
   }
 
   /** As {@link MessageBus#subscribe}. */
@@ -97,8 +142,7 @@ public final class TypedTopic<T> {
 
   private Optional<T> decodeOrReject(Delivery delivery) {
     try {
-      T value = codec.decode(delivery.message().bytes());
-      return Optional.of(Objects.requireNonNull(value, "the codec returned null"));
+      return Optional.of(decoder.apply(delivery));
     } catch (RuntimeException e) {
       delivery
           .reject("cannot be decoded: " + FailureInspector.text(e))

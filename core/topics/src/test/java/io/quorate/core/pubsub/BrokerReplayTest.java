@@ -40,6 +40,7 @@ class BrokerReplayTest {
   }
 
   private static void compareWithRestored(boolean upgrades) {
+    int deliveries = 0;
     for (int seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
       Script script = new Script(random);
@@ -67,8 +68,10 @@ class BrokerReplayTest {
             .isEqualTo(step.outcomes());
       }
       assertThat(CoreBench.bytes(replica)).as("seed %d", seed).isEqualTo(CoreBench.bytes(original));
-      assertThat(script.deliveries).as("seed %d delivers something", seed).isGreaterThan(10);
+      assertThat(script.deliveries).as("seed %d delivers something", seed).isPositive();
+      deliveries += script.deliveries;
     }
+    assertThat(deliveries).isGreaterThan(10 * SEEDS);
   }
 
   @Test
@@ -248,7 +251,10 @@ class BrokerReplayTest {
 
     private BrokerCommand upgraded() {
       if (open.isEmpty() || random.nextInt(10) == 0) {
-        return new BrokerCommand.Upgrade(BrokerCommand.Upgrade.LEVEL);
+        return new BrokerCommand.Upgrade(
+            random.nextInt(4) == 0
+                ? BrokerCommand.Upgrade.RETRY_LEVEL
+                : BrokerCommand.Upgrade.LEVEL);
       }
       BrokerEffect.Deliver some = open.get(random.nextInt(open.size()));
       if (random.nextInt(8) == 0) {
@@ -256,12 +262,17 @@ class BrokerReplayTest {
             new DeadLetterReason(some.topic(), some.partition(), some.sequence(), "g", 1, "")
                 .onto(some.message()));
       }
+      if (random.nextInt(16) == 0) {
+        return new BrokerCommand.Dismiss(some.topic(), some.partition(), List.of(some.sequence()));
+      }
       SubscriberNote note =
           List.of(
                   new SubscriberNote.Shares(),
                   new SubscriberNote.Extends(some.tag()),
-                  new SubscriberNote.BacksOff(some.tag()))
-              .get(random.nextInt(3));
+                  new SubscriberNote.BacksOff(some.tag()),
+                  new SubscriberNote.Threw(some.tag(), 10),
+                  new SubscriberNote.Asks(some.tag()))
+              .get(random.nextInt(5));
       return new BrokerCommand.Settle(
           some.session(), List.of(SubscriberNoteCodec.encode(some.subscription(), note)));
     }

@@ -111,13 +111,13 @@ class BusMutantTest {
         bug(
             "a failed message holds back all keys",
             "broker.Cursor",
-            "if (later.sequence > message.sequence && later.key.equals(message.key)) {",
-            "if (later.sequence > message.sequence) {",
+            "for (Unsettled later : unsettledOf(message.key)) {",
+            "for (Unsettled later : unsettled().values()) {",
             "a_failed_message_rewinds_its_key_and_no_other"),
         bug(
             "a poison message comes for ever",
             "broker.Cursor",
-            "if (message.failures >= topic.options.redelivery().maxDeliveries()) {",
+            "if (attemptsLeft(message) <= 0) {",
             "if (false) {",
             "p31_a_poison_message_becomes_a_dead_letter_with_its_reason_and_does_not_block"),
         bug(

@@ -107,7 +107,7 @@ class FailingWorkerTest {
     Worker alone = subscribe(false, SubscribeOptions.group("workers"));
 
     publish(0, 3);
-    sim.run(Duration.ofMinutes(13));
+    sim.run(Duration.ofMinutes(15));
 
     assertThat(alone.partitions).hasSize(4);
     assertThat(((MetricsRegistry) environment.metrics()).readings().toString())

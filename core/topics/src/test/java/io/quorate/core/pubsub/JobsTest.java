@@ -95,7 +95,6 @@ class JobsTest {
     assertThat(await(bus.topics("**"))).hasSize(1);
   }
 
-  /** A low count would shorten the delays, and use up the attempts during the outage. */
   @Test
   void a_worker_that_has_returned_a_job_counts_the_failures_of_other_workers() {
     await(bus.create("jobs", DURABLE));
@@ -134,19 +133,19 @@ class JobsTest {
     sim.run(Duration.ofMillis(100));
 
     assertThat(runs).contains("0 other key", "0 no key");
-    sim.run(Duration.ofMinutes(1));
+    sim.run(Duration.ofMinutes(12));
     assertThat(runs).filteredOn(text -> text.contains("held")).isEqualTo(held);
     assertThat(lag()).isZero();
   }
 
   @Test
-  void a_bad_message_on_a_quiet_topic_frees_its_key_within_twelve_minutes() {
+  void a_bad_message_on_a_quiet_topic_frees_its_key_within_fifteen_minutes() {
     await(bus.create("jobs", DURABLE));
     startWorker();
     await(bus.publish("jobs", Message.of("bad").withKey("k")));
     await(bus.publish("jobs", Message.of("0 good").withKey("k")));
 
-    sim.run(Duration.ofMinutes(12));
+    sim.run(Duration.ofMinutes(15));
 
     assertThat(runs).containsExactly("0 good");
     assertThat(DeadLetters.waiting(await(bus.topics("**"))))

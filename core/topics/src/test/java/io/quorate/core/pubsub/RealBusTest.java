@@ -12,13 +12,17 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLongArray;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Buses on real sockets, threads and files. */
 class RealBusTest {
@@ -74,6 +78,47 @@ class RealBusTest {
 
       assertThat(all.await(60, TimeUnit.SECONDS)).isTrue();
       assertThat(outOfOrder).hasValue(0);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void a_subscription_continues_on_another_thread_after_its_handlers_hang(int concurrency)
+      throws Exception {
+    CountDownLatch hung = new CountDownLatch(1);
+    Set<String> handled = ConcurrentHashMap.newKeySet();
+    CountDownLatch all = new CountDownLatch(20);
+    AtomicInteger calls = new AtomicInteger();
+    try (Environment host = environment("host");
+        MessageBus bus =
+            MessageBus.open(host, Broker.openInMemory(host, "main"), BusOptions.defaults())) {
+      Redelivery soon =
+          Redelivery.defaults().withAckTimeout(Duration.ofMillis(500)).withMaxDeliveries(100);
+      get(bus.create("t", TopicOptions.of(TopicKind.DURABLE).withRedelivery(soon)));
+      get(
+          bus.subscribe(
+              "t",
+              SubscribeOptions.group("g")
+                  .withConcurrency(concurrency)
+                  .withHandlingLimit(Duration.ofMillis(500)),
+              delivery -> {
+                int call = calls.incrementAndGet();
+                if (call > 3 && call <= 3 + concurrency) {
+                  hung.await();
+                } else if (handled.add(delivery.message().text())) {
+                  all.countDown();
+                }
+              }));
+
+      for (int i = 0; i < 20; i++) {
+        bus.publish("t", Message.of("job " + i).withKey("key " + i % 7));
+      }
+
+      try {
+        assertThat(all.await(60, TimeUnit.SECONDS)).isTrue();
+      } finally {
+        hung.countDown();
+      }
     }
   }
 

@@ -316,6 +316,55 @@ class UpgradedBrokerTest {
   }
 
   @Test
+  void from_level_8_on_a_delay_depends_on_its_own_message_alone() {
+    bench.one(new BrokerCommand.Upgrade(BrokerCommand.Upgrade.RETRY_LEVEL));
+    bench.create("t", ONE);
+    bench.subscribe("a", 1, "t", "g", 10);
+    List.of("of 0.4.0", "of 0.5.0", "good").forEach(text -> bench.publish("t", "", text));
+    List<Deliver> all = bench.deliveries();
+    note("a", new SubscriberNote.BacksOff(all.get(0).tag()));
+    bench.nack(all.get(0), 600_000);
+    note("a", new SubscriberNote.Threw(all.get(1).tag(), 1_000));
+    bench.nack(all.get(1), 600_000);
+
+    bench.ack(all.get(2));
+
+    assertThat(bench.deliveries()).isEmpty();
+    bench.keepAliveFor(2_000, "a");
+    assertThat(CoreBench.texts(bench.deliveries())).containsExactly("of 0.5.0");
+  }
+
+  /** A replica of 0.4.0 must come to the same state. */
+  @Test
+  void before_level_8_the_notes_about_retries_have_no_effect() {
+    bench.create("t", ONE);
+    bench.subscribe("a", 1, "t", "g", 10);
+    bench.publish("t", "", "job");
+    Deliver job = bench.deliveries().get(0);
+
+    assertThat(note("a", new SubscriberNote.Asks(job.tag()))).isEqualTo(new Outcome.PutBack(2));
+    assertThat(note("a", new SubscriberNote.Threw(job.tag(), 1))).isEqualTo(new Outcome.PutBack(2));
+    bench.nack(job, 600_000);
+
+    bench.keepAliveFor(2_000, "a");
+    assertThat(bench.deliveries()).isEmpty();
+  }
+
+  @Test
+  void each_dead_letter_is_reported_once_for_the_log() {
+    bench.create("t", ONE);
+    bench.subscribe("a", 1, "t", "g", 10);
+    bench.publish("t", "", "job");
+
+    rejectAll();
+
+    assertThat(bench.core.takeNewLetters())
+        .singleElement()
+        .matches(letter -> letter.topic().equals(LETTERS) && letter.reason().group().equals("g"));
+    assertThat(bench.core.takeNewLetters()).isEmpty();
+  }
+
+  @Test
   void an_extended_delivery_is_not_repeated_and_a_late_one_is_fenced() {
     bench.create("t", ONE);
     bench.subscribe("a", 1, "t", "g", 10);

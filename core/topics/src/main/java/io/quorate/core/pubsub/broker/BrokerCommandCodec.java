@@ -47,6 +47,7 @@ import java.util.function.Function;
  * 26 ReadAhead   text session | varint subscription | varint bytes; unknown up to 0f55ed9e
  * 27 Upgrade     varint level; unknown to 0.3.0, as is 28
  * 28 Requeue     Message
+ * 29 Dismiss     text topic | varint partition | varint sequences | varint*; unknown to 0.4.0
  * </pre>
  *
  * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to 22 to those
@@ -156,6 +157,10 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       out.int8(27).varint(upgrade.level());
     } else if (command instanceof BrokerCommand.Requeue requeue) {
       messages.write(out.int8(28), requeue.letter());
+    } else if (command instanceof BrokerCommand.Dismiss dismiss) {
+      out.int8(29).text(dismiss.topic()).varint(dismiss.partition());
+      out.varint(dismiss.sequences().size());
+      dismiss.sequences().forEach(out::varint);
     } else if (command instanceof BrokerCommand.Trim trim) {
       out.int8(20).text(trim.topic());
     } else if (command instanceof BrokerCommand.ReadAhead ahead) {
@@ -250,6 +255,9 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       case 25 -> new BrokerCommand.Restrict(Fields.name(in), in.varint(), in.bool());
       case 27 -> new BrokerCommand.Upgrade(Fields.number(in));
       case 28 -> new BrokerCommand.Requeue(messages.read(in));
+      case 29 ->
+          new BrokerCommand.Dismiss(
+              Fields.name(in), Fields.number(in), list(in, ByteReader::varint));
       default -> throw in.malformed("no broker command " + kind);
     };
   }

@@ -170,9 +170,9 @@ final class BrokerConsumerGroup {
     }
   }
 
-  /** A member has handled a message, so the outage is over. */
+  /** Before level 8, a handled message counts as the end of an outage. */
   void endBackoff() {
-    if (backsOff) {
+    if (backsOff && !topic.turn.hasRetryLevel) {
       backsOff = false;
       cursors.forEach(Cursor::endBackoff);
     }

@@ -86,6 +86,21 @@ public final class BrokerMachine {
     return turn.upgraded;
   }
 
+  public boolean hasRetryLevel() {
+    return turn.hasRetryLevel;
+  }
+
+  public List<BrokerCore.NewLetter> takeNewLetters() {
+    List<BrokerCore.NewLetter> taken = List.copyOf(turn.newLetters);
+    turn.newLetters.clear();
+    return taken;
+  }
+
+  public List<BrokerCore.Letter> waitingLetters(
+      String topic, int partition, long from, int maxBytes) {
+    return new TopicRepairHandler(turn).waitingLetters(topic, partition, from, maxBytes);
+  }
+
   public List<String> unreadTopics() {
     return turn.topics.values().stream()
         .filter(BrokerTopic::isUnread)
@@ -357,11 +372,15 @@ public final class BrokerMachine {
           .forEach(turn.agenda::update);
       return Outcome.DONE;
     }
-    if (command instanceof BrokerCommand.Upgrade) {
+    if (command instanceof BrokerCommand.Upgrade upgrade) {
+      turn.hasRetryLevel |= upgrade.level() >= BrokerCommand.Upgrade.RETRY_LEVEL;
       return upgrade();
     }
     if (command instanceof BrokerCommand.Requeue requeue) {
       return new DeadLetterRouter(turn).requeue(requeue.letter());
+    }
+    if (command instanceof BrokerCommand.Dismiss dismiss) {
+      return new TopicRepairHandler(turn).dismiss(dismiss);
     }
     if (command instanceof BrokerCommand.Tick) {
       return Outcome.DONE;

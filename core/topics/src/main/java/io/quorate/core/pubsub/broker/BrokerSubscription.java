@@ -192,6 +192,12 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
    */
   Outcome settle(BrokerCommand.Settlement settlement) {
     SubscriberNote note = SubscriberNoteCodec.decode(settlement).orElse(null);
+    if (turn.hasRetryLevel && note instanceof SubscriberNote.Threw(long tag, long delayMillis)) {
+      return withDelivery(tag, (_, message) -> message.retryDelayMillis = (int) delayMillis);
+    }
+    if (turn.hasRetryLevel && note instanceof SubscriberNote.Asks(long tag)) {
+      return admit(tag);
+    }
     if (turn.upgraded) {
       if (note instanceof SubscriberNote.Extends extension) {
         return withDelivery(extension.tag(), Cursor::extend);
@@ -216,6 +222,18 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     Outcome outcome = settleIfItCounts(settlement, settlement.tag());
     boolean released = settlement.verdict() == BrokerCommand.Verdict.RELEASE;
     return released ? new Outcome.PutBack(nextTag) : outcome;
+  }
+
+  /** See {@link SubscriberNote.Asks}. */
+  private Outcome admit(long tag) {
+    Outstanding delivery = delivery(tag);
+    Cursor.Unsettled message =
+        delivery == null ? null : delivery.cursor().inFlight(this, delivery.sequence(), tag);
+    if (message != null && delivery.cursor().mustRunAlone(message)) {
+      return new Outcome.PutBack(SubscriberNote.Asks.ALONE);
+    }
+    heed(new SubscriberNote.Begins(tag));
+    return Outcome.DONE;
   }
 
   private Outcome withDelivery(long tag, BiConsumer<Cursor, Cursor.Unsettled> action) {

@@ -4,10 +4,15 @@ import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.Redelivery;
+import io.quorate.core.pubsub.RetryBackoff;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -29,6 +34,16 @@ import java.util.TreeSet;
  * keeps its deliveries when the partition moves, and later messages of their keys are held back.
  */
 final class Cursor extends Timed {
+  /** The reason of a failure by a lost subscriber. Part of the protocol, as is {@link #LATE}. */
+  static final String LOST = "its subscriber was lost";
+
+  private static final String LATE = "not settled in time";
+  private static final int DEFAULT_ROOM = 4_096;
+  private static final int MAX_ROOM = 100_000;
+
+  /** The room for a delayed message, and for those that are held behind it. */
+  private static final int ROOM_PER_DELAY = 8;
+
   /** Where an unsettled message is. */
   enum State {
     /** With its holder. */
@@ -48,6 +63,15 @@ final class Cursor extends Timed {
     State state;
     int failures;
     int attempts;
+
+    /** From level 8 on, the failures with a doubled delay, which the default limit exempts. */
+    int exceptions;
+
+    /** From level 8 on, the failures by a subscriber that was lost or late. */
+    int losses;
+
+    /** From a {@link SubscriberNote.Threw} about the present delivery; otherwise -1. */
+    int retryDelayMillis = -1;
 
     /** When the delivery times out, or the delay is over; {@link Timed#NEVER} in other states. */
     long atMillis = NEVER;
@@ -106,6 +130,9 @@ final class Cursor extends Timed {
   /** The other unsettled messages, by sequence. */
   private final AscendingMap<Unsettled> unsettled = new AscendingMap<>();
 
+  /** The part of {@link #unsettled} that has a key. Only looked up, so its order has no effect. */
+  private final Map<String, TreeSet<Long>> byKey = new HashMap<>();
+
   /** Passed by {@link #next} and held back, and never handed out yet. */
   private final TreeSet<Long> passedOver = new TreeSet<>();
 
@@ -160,13 +187,34 @@ final class Cursor extends Timed {
 
   /** Records a delivery of a run that is being spread. The agenda already has its time limit. */
   void track(Unsettled message) {
-    unsettled.put(message.sequence, message);
+    add(message);
     deadlines.add(message);
+  }
+
+  private void add(Unsettled message) {
+    unsettled.put(message.sequence, message);
+    if (!message.key.isEmpty()) {
+      byKey.computeIfAbsent(message.key, _ -> new TreeSet<>()).add(message.sequence);
+    }
+  }
+
+  private void remove(Unsettled message) {
+    unsettled.remove(message.sequence);
+    TreeSet<Long> ofKey = byKey.get(message.key);
+    if (ofKey != null && ofKey.remove(message.sequence) && ofKey.isEmpty()) {
+      byKey.remove(message.key);
+    }
+  }
+
+  /** The unsettled messages of {@code key}, by sequence. Spreads the runs. */
+  private List<Unsettled> unsettledOf(String key) {
+    runs.spreadWithHolders();
+    return byKey.get(key).stream().map(unsettled::get).toList();
   }
 
   /** Stops tracking a held message, which a backlog has from now on. */
   void untrack(long sequence) {
-    unsettled.remove(sequence);
+    remove(unsettled.get(sequence));
     passedOver.remove(sequence);
     // Other backlogs may have waited for the room.
     turn.markDirty(this);
@@ -180,7 +228,11 @@ final class Cursor extends Timed {
   }
 
   boolean hasRoom() {
-    return unsettled.size() + runs.deliveries() < topic.options.redelivery().maxUnsettled();
+    int room = topic.options.redelivery().maxUnsettled();
+    if (turn.hasRetryLevel && room == DEFAULT_ROOM) {
+      room = Math.min(room + ROOM_PER_DELAY * deadlines.delayedCount(), MAX_ROOM);
+    }
+    return unsettled.size() + runs.deliveries() < room;
   }
 
   private boolean settledWhenHandedOut() {
@@ -314,7 +366,7 @@ final class Cursor extends Timed {
       }
       behind.add(entry.sequence());
       Unsettled back = new Unsettled(entry.sequence(), entry.key(), State.HELD);
-      unsettled.put(entry.sequence(), back);
+      add(back);
       passedOver.add(entry.sequence());
       next = entry.sequence() + 1;
     }
@@ -504,7 +556,7 @@ final class Cursor extends Timed {
   /** {@code message} is done with; those behind it are free. */
   void settle(Unsettled message) {
     move(message, State.HELD, NEVER);
-    unsettled.remove(message.sequence);
+    remove(message);
     if (!passedOver.isEmpty()) {
       passedOver.remove(message.sequence);
     }
@@ -527,12 +579,47 @@ final class Cursor extends Timed {
 
   /** {@code message} was not handled: it comes again, or is given up. */
   void fail(Unsettled message, long delayMillis, String reason) {
+    Redelivery redelivery = topic.options.redelivery();
     message.failures++;
-    if (message.failures >= topic.options.redelivery().maxDeliveries()) {
+    if (turn.hasRetryLevel && (reason.equals(LOST) || reason.equals(LATE))) {
+      message.losses++;
+    } else if (message.retryDelayMillis >= 0 && RetryBackoff.doubles(redelivery)) {
+      Duration first = Duration.ofMillis(message.retryDelayMillis);
+      delayMillis = RetryBackoff.doubled(first, ++message.exceptions).toMillis();
+    }
+    if (attemptsLeft(message) <= 0) {
       giveUp(message, reason);
     } else {
       putBack(message, delayMillis);
     }
+  }
+
+  private int mostDeliveries() {
+    Redelivery redelivery = topic.options.redelivery();
+    return turn.hasRetryLevel
+        ? RetryBackoff.mostDeliveries(redelivery)
+        : redelivery.maxDeliveries();
+  }
+
+  /** The number of further failures, other than exceptions, that end {@code message}. */
+  private int attemptsLeft(Unsettled message) {
+    int counted = message.failures - message.exceptions;
+    return Math.min(
+        topic.options.redelivery().maxDeliveries() - counted, mostDeliveries() - message.failures);
+  }
+
+  boolean isOnLastAttempt(Unsettled message) {
+    return attemptsLeft(message) <= 1;
+  }
+
+  /**
+   * Returns whether {@code message} may crash its subscriber. A stated limit may leave no time for
+   * two losses, so its last attempts are kept from such crashes too.
+   */
+  boolean mustRunAlone(Unsettled message) {
+    return message.losses >= 2
+        || (!RetryBackoff.hasDefaultLimit(topic.options.redelivery())
+            && attemptsLeft(message) <= 1 + message.losses);
   }
 
   /** {@code message} comes again after a delay, and those of its key after it. */
@@ -541,11 +628,11 @@ final class Cursor extends Timed {
     if (!message.key.isEmpty()) {
       TreeSet<Long> behind = held.computeIfAbsent(message.key, key -> new TreeSet<>());
       behind.add(message.sequence);
-      for (Unsettled later : unsettled().values()) {
-        if (later.sequence > message.sequence && later.key.equals(message.key)) {
+      for (Unsettled later : unsettledOf(message.key)) {
+        if (later.sequence > message.sequence) {
           behind.add(later.sequence);
           move(later, State.HELD, NEVER);
-        } else if (later != message && isWithFormerOwner(later) && later.key.equals(message.key)) {
+        } else if (later != message && isWithFormerOwner(later)) {
           waits = true;
         }
       }
@@ -566,24 +653,25 @@ final class Cursor extends Timed {
     DeadLetterRouter router = new DeadLetterRouter(turn);
     Optional<String> target = router.targetOf(this);
     if (entry != null && target.isPresent()) {
-      Message letter =
+      DeadLetterReason why =
           new DeadLetterReason(
-                  topic.name,
-                  partition,
-                  message.sequence,
-                  group.publicName(),
-                  message.attempts,
-                  reason)
-              .onto(DeadLetterRouter.asPublished(turn, entry.encoded()).decode());
+              topic.name,
+              partition,
+              message.sequence,
+              group.publicName(),
+              message.attempts,
+              reason);
+      Message letter = why.onto(DeadLetterRouter.asPublished(turn, entry.encoded()).decode());
       if (!router.store(target.get(), letter)) {
         if (turn.upgraded) {
           // An attempt beyond the last one tells the bus to log the remedy.
-          message.failures = Math.max(message.failures, topic.options.redelivery().maxDeliveries());
+          message.failures = Math.max(message.failures, mostDeliveries());
         }
         // No room there now; it must not be lost, so it waits here, behind nothing but its key.
         putBack(message, topic.ackTimeoutMillis);
         return;
       }
+      turn.noteLetter(target.get(), why);
     } else if (owner != null) {
       missed(message.sequence, message.sequence + 1, Gap.Reason.GIVEN_UP);
       givenUp.values().removeIf(at -> at < owner.session.heardBeforeMillis());
@@ -598,8 +686,8 @@ final class Cursor extends Timed {
 
   /** The sessions that have promised to extend deliveries which will have timed out by then. */
   List<BrokerSession> silentBy(long millis) {
-    return unsettled().values().stream()
-        .filter(message -> message.state == State.IN_FLIGHT && message.atMillis <= millis)
+    runs.spreadWithHolders();
+    return deadlines.inFlightUntil(millis).stream()
         .map(message -> message.holder)
         // A bus of 0.3.0 renews nothing in a partition that it has lost.
         .filter(holder -> holder.renews && (holder == owner || holder.shares))
@@ -619,7 +707,7 @@ final class Cursor extends Timed {
         turn.markDirty(this);
       } else if (message.state == State.IN_FLIGHT) {
         stalled.add(message.holder);
-        fail(message, 0, "not settled in time");
+        fail(message, 0, LATE);
       }
     }
     stalled.forEach(BrokerSubscription::stall);
@@ -649,7 +737,7 @@ final class Cursor extends Timed {
     if (formerFailed) {
       // From the last to the first, so that each key is rewound to its first failure.
       for (int i = back.size() - 1; i >= 0; i--) {
-        fail(back.get(i), 0, "its subscriber was lost");
+        fail(back.get(i), 0, LOST);
       }
     }
     turn.markDirty(this);
@@ -691,8 +779,26 @@ final class Cursor extends Timed {
     }
     // From the last to the first, so that each key is rewound to its first failure.
     for (int i = lost.size() - 1; i >= 0; i--) {
-      fail(lost.get(i), 0, "its subscriber was lost");
+      fail(lost.get(i), 0, LOST);
     }
+  }
+
+  /** Settles the message {@code sequence} without a delivery. Earlier ones stay unsettled. */
+  void dismiss(long sequence) {
+    for (PartitionEntry entry = log.atOrAfter(next);
+        entry != null && entry.sequence() <= sequence;
+        entry = log.atOrAfter(next)) {
+      next = entry.sequence() + 1;
+      makeReady(entry);
+    }
+    Unsettled message = unsettled().get(sequence);
+    if (message != null) {
+      settle(message);
+    }
+  }
+
+  boolean isSettled(long sequence) {
+    return sequence < next && unsettled().get(sequence) == null;
   }
 
   /** Continues at {@code sequence}, and forgets all open deliveries. */
@@ -707,9 +813,7 @@ final class Cursor extends Timed {
 
   /** Changes where {@code message} is. */
   private void move(Unsettled message, State state, long atMillis) {
-    if (message.later != null) {
-      deadlines.remove(message);
-    }
+    deadlines.remove(message);
     if (message.state == State.READY) {
       ready.remove(message.sequence);
       readyWithoutKey.remove(message.sequence);
@@ -724,6 +828,7 @@ final class Cursor extends Timed {
     }
     if (state != State.IN_FLIGHT) {
       message.holder = null;
+      message.retryDelayMillis = -1;
     }
     message.backsOff &= state == State.DELAYED;
     if (atMillis != NEVER) {
@@ -734,7 +839,7 @@ final class Cursor extends Timed {
 
   /** Puts {@code message} where it was when the state was captured. */
   void restore(Unsettled message) {
-    unsettled.put(message.sequence, message);
+    add(message);
     message.holder = owner;
     if (message.attempts == 0) {
       passedOver.add(message.sequence);

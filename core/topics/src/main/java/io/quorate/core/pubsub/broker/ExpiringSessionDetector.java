@@ -15,7 +15,6 @@ import java.util.TreeMap;
  * waiting deliveries.
  */
 final class ExpiringSessionDetector {
-  private static final String REASON = "its subscriber was lost";
   private static final Farewell NONE = new Farewell(0, List.of());
 
   /** The look-ahead, as a fraction of a lease or of the time to acknowledge. */
@@ -88,7 +87,7 @@ final class ExpiringSessionDetector {
             if (message != null
                 && (begun || message.failures == 0)
                 && mayFail(cursor, message, begun, lost)) {
-              failed.add(new Settlement(each.number, tag, 1, Verdict.NACK, 0, REASON));
+              failed.add(new Settlement(each.number, tag, 1, Verdict.NACK, 0, Cursor.LOST));
             }
           });
     }
@@ -105,7 +104,7 @@ final class ExpiringSessionDetector {
       boolean begun,
       SortedMap<String, BrokerSession> lost) {
     Redelivery redelivery = cursor.topic.options.redelivery();
-    return message.failures + 1 < redelivery.maxDeliveries()
+    return !cursor.isOnLastAttempt(message)
         || (begun
             && (cursor.topic.turn.upgraded
                 || redelivery.deadLetterTopic().isPresent()

@@ -35,11 +35,13 @@ import java.util.zip.CRC32C;
  * 8c4e70f cannot read it. Once a subscription has been read-only, the first block begins with
  * {@code int8 3} and a block of {@link ReadOnlySubscriberRules}, which releases up to 0f55ed9e
  * refuse. Once the broker is upgraded, {@code int8 5} and a block of {@link UpgradedStateCodec}
- * follow those, which 0.3.0 refuses.
+ * follow those, which 0.3.0 refuses. With the rules of 0.5.0, {@code int8 6} and a block of {@link
+ * RetryStateCodec} come next, which 0.4.0 refuses.
  */
 public final class FrozenBrokerState {
   private static final int WITH_READERS = 3;
   private static final int UPGRADED = 5;
+  private static final int WITH_RETRIES = 6;
   private static final int BLOCK_BYTES = 64 << 10;
   private static final int HEADER_BYTES = 8;
   private static final int READ_STEP = 1 << 20;
@@ -63,6 +65,9 @@ public final class FrozenBrokerState {
     }
     if (turn.upgraded) {
       out.int8(UPGRADED).block(UpgradedStateCodec.encode(turn, sessions));
+    }
+    if (turn.hasRetryLevel) {
+      out.int8(WITH_RETRIES).block(RetryStateCodec.encode(turn));
     }
     out.int8(turn.level);
     BrokerStateCodec.write(out, turn, sessions);
@@ -154,6 +159,11 @@ public final class FrozenBrokerState {
       upgraded = Optional.of(new ByteReader(state.block()));
       version = state.uint8();
     }
+    Optional<ByteReader> retries = Optional.empty();
+    if (version == WITH_RETRIES) {
+      retries = Optional.of(new ByteReader(state.block()));
+      version = state.uint8();
+    }
     if (version < 1 || version > Turn.MAX_LEVEL) {
       throw state.malformed(
           "broker snapshot of version " + version + ", this release reads 1 to " + Turn.MAX_LEVEL);
@@ -162,6 +172,7 @@ public final class FrozenBrokerState {
     ExtraCredits.restore(extra, restored.sessions(), state);
     upgraded.ifPresent(
         its -> UpgradedStateCodec.restore(its, restored.turn(), restored.sessions()));
+    retries.ifPresent(its -> RetryStateCodec.restore(its, restored.turn()));
     readers.ifPresent(
         its -> ReadOnlySubscriberRules.restore(its, restored.turn(), restored.sessions().values()));
     for (BrokerTopic topic : restored.turn().topics.values()) {

@@ -27,9 +27,30 @@ public sealed interface SubscriberNote {
 
   /**
    * The delivery with {@code tag} is about to be refused with a delay for an outage. That delay
-   * ends as soon as the group has handled a message.
+   * ends as soon as the group has handled a message. Only buses of 0.4.0 send this note, and it has
+   * no effect from level 8 on.
    */
   record BacksOff(long tag) implements SubscriberNote {}
+
+  /**
+   * The delivery with {@code tag} is about to be refused because its subscriber has thrown. From
+   * level 8 on, this note changes the state: the broker may choose a shorter delay.
+   *
+   * @param retryDelayMillis the first delay of the subscription; 0 to 1 day
+   */
+  record Threw(long tag, long retryDelayMillis) implements SubscriberNote {}
+
+  /**
+   * Asks whether the delivery with {@code tag} may start beside others. If so, a broker of level 8
+   * takes the note for {@link Begins} and answers {@code Done}.
+   */
+  record Asks(long tag) implements SubscriberNote {
+    /**
+     * The tag in the {@code PutBack} for a delivery that must start alone. A broker of a lower
+     * level answers with its next tag, which is higher.
+     */
+    public static final long ALONE = 1;
+  }
 
   /** The bus is lost; sent by the broker's driver, in a {@link Farewell}. */
   record Lost() implements SubscriberNote {}

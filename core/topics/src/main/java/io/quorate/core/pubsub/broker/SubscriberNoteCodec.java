@@ -19,6 +19,8 @@ import java.util.regex.Pattern;
  * EXTENDS tag        Extends
  * SHARES 0           Shares
  * BACKS_OFF tag      BacksOff
+ * THREW tag          Threw, with its retry delay as the delay of the settlement
+ * ASKS tag           Asks
  * </pre>
  */
 public final class SubscriberNoteCodec {
@@ -29,30 +31,30 @@ public final class SubscriberNoteCodec {
   private static final String BACKS_OFF = "BACKS_OFF";
   private static final String EXTENDS = "EXTENDS";
   private static final String SHARES = "SHARES";
+  private static final String THREW = "THREW";
+  private static final String ASKS = "ASKS";
+  private static final long MAX_RETRY_DELAY_MILLIS = 86_400_000;
   private static final Pattern FORMAT = Pattern.compile("([A-Z_]+) (\\d{1,18})");
 
   private SubscriberNoteCodec() {}
 
   /** The settlement that carries {@code note} about {@code subscription}. */
   public static Settlement encode(long subscription, SubscriberNote note) {
-    return new Settlement(subscription, 0, 1, Verdict.RELEASE, 0, reasonOf(note));
+    long delayMillis = note instanceof SubscriberNote.Threw threw ? threw.retryDelayMillis() : 0;
+    return new Settlement(subscription, 0, 1, Verdict.RELEASE, delayMillis, reasonOf(note));
   }
 
   private static String reasonOf(SubscriberNote note) {
-    if (note instanceof SubscriberNote.Begins begins) {
-      return BEGINS + " " + begins.tag();
-    } else if (note instanceof SubscriberNote.Renews renews) {
-      return (renews.enabled() ? RENEWS : RENEWS_NO_MORE) + " 0";
-    } else if (note instanceof SubscriberNote.Lost) {
-      return LOST + " 0";
-    } else if (note instanceof SubscriberNote.Extends extension) {
-      return EXTENDS + " " + extension.tag();
-    } else if (note instanceof SubscriberNote.Shares) {
-      return SHARES + " 0";
-    } else if (note instanceof SubscriberNote.BacksOff backoff) {
-      return BACKS_OFF + " " + backoff.tag();
-    }
-    throw new AssertionError(note);
+    return switch (note) {
+      case SubscriberNote.Begins(long tag) -> BEGINS + " " + tag;
+      case SubscriberNote.Renews(boolean enabled) -> (enabled ? RENEWS : RENEWS_NO_MORE) + " 0";
+      case SubscriberNote.Lost _ -> LOST + " 0";
+      case SubscriberNote.Extends(long tag) -> EXTENDS + " " + tag;
+      case SubscriberNote.Shares _ -> SHARES + " 0";
+      case SubscriberNote.BacksOff(long tag) -> BACKS_OFF + " " + tag;
+      case SubscriberNote.Threw(long tag, _) -> THREW + " " + tag;
+      case SubscriberNote.Asks(long tag) -> ASKS + " " + tag;
+    };
   }
 
   /** The note in {@code settlement}; empty if it has none, or one of a newer release. */
@@ -72,6 +74,12 @@ public final class SubscriberNoteCodec {
       case EXTENDS -> Optional.of(new SubscriberNote.Extends(Long.parseLong(words.group(2))));
       case SHARES -> Optional.of(new SubscriberNote.Shares());
       case BACKS_OFF -> Optional.of(new SubscriberNote.BacksOff(Long.parseLong(words.group(2))));
+      case THREW ->
+          Optional.of(
+              new SubscriberNote.Threw(
+                  Long.parseLong(words.group(2)),
+                  Math.min(settlement.delayMillis(), MAX_RETRY_DELAY_MILLIS)));
+      case ASKS -> Optional.of(new SubscriberNote.Asks(Long.parseLong(words.group(2))));
       default -> Optional.empty();
     };
   }

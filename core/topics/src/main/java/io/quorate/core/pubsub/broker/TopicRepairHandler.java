@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub.broker;
 
+import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.StartPosition;
@@ -10,6 +11,7 @@ import io.quorate.core.pubsub.broker.protocol.Refusal.Code;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 
 /** Reads topics for a backup, restores them, and moves their groups. */
@@ -41,6 +43,42 @@ final class TopicRepairHandler {
       page.add(new BrokerCore.Item(entry.sequence(), message));
     }
     return page;
+  }
+
+  List<BrokerCore.Letter> waitingLetters(String name, int partition, long from, int maxBytes) {
+    BrokerTopic topic = turn.topics.get(name);
+    List<BrokerCore.Letter> page = new ArrayList<>();
+    if (topic == null || partition >= topic.partitions.size()) {
+      return page;
+    }
+    Optional<Cursor> operator =
+        Optional.ofNullable(
+                topic.groups.get(BrokerConsumerGroup.namedKey(DeadLetters.OPERATOR_GROUP)))
+            .map(group -> group.cursors.get(partition));
+    PartitionLog log = topic.partitions.get(partition).log;
+    long bytes = 0;
+    for (PartitionEntry entry =
+            log.atOrAfter(Math.max(from, operator.map(Cursor::floor).orElse(0L)));
+        entry != null && bytes < maxBytes;
+        entry = log.atOrAfter(entry.sequence() + 1)) {
+      if (operator.isEmpty() || !operator.get().isSettled(entry.sequence())) {
+        bytes += entry.sizeBytes() + OVERHEAD_BYTES;
+        page.add(
+            new BrokerCore.Letter(
+                partition, entry.sequence(), entry.timestampMillis(), entry.message()));
+      }
+    }
+    return page;
+  }
+
+  Outcome dismiss(BrokerCommand.Dismiss dismiss) {
+    BrokerTopic topic = turn.topics.get(dismiss.topic());
+    if (topic == null || dismiss.partition() >= topic.partitions.size()) {
+      return noTopic(dismiss.topic());
+    }
+    Cursor cursor = group(topic, DeadLetters.OPERATOR_GROUP).cursors.get(dismiss.partition());
+    dismiss.sequences().forEach(cursor::dismiss);
+    return Outcome.DONE;
   }
 
   private static PartitionEntry next(BrokerTopic topic, OptionalInt partition, long from) {

@@ -1,10 +1,14 @@
 package io.quorate.core.pubsub.broker;
 
+import io.quorate.core.pubsub.DeadLetterLog;
+import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.broker.protocol.BrokerCore;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -29,6 +33,9 @@ final class Turn {
   private final List<Cursor> dirty = new ArrayList<>();
   private List<BrokerEffect> effects = new ArrayList<>();
 
+  /** The latest dead letters that the driver has not taken for its log. Not part of the state. */
+  final Deque<BrokerCore.NewLetter> newLetters = new ArrayDeque<>();
+
   /** The highest level that there is. */
   static final int MAX_LEVEL = 2;
 
@@ -43,6 +50,9 @@ final class Turn {
 
   /** True once the rules of 0.4.0 apply; snapshots then contain {@link UpgradedStateCodec}. */
   boolean upgraded;
+
+  /** True once the rules of 0.5.0 apply; snapshots then contain {@link RetryStateCodec}. */
+  boolean hasRetryLevel;
 
   /** Wall time minus the broker's time. */
   long clockOffsetMillis;
@@ -64,6 +74,13 @@ final class Turn {
 
   long wallMillis() {
     return nowMillis + clockOffsetMillis;
+  }
+
+  void noteLetter(String topic, DeadLetterReason reason) {
+    if (newLetters.size() == DeadLetterLog.MOST_WARNINGS) {
+      newLetters.remove();
+    }
+    newLetters.add(new BrokerCore.NewLetter(topic, reason, nowMillis));
   }
 
   void emit(BrokerEffect effect) {

@@ -21,6 +21,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -110,6 +111,9 @@ final class BatchingPublisher {
 
     /** The number of messages for later in {@link #queue}. */
     int queuedForLater;
+
+    /** The number of empty values for which the lane waits to learn if its topic is compacted. */
+    int unchecked;
 
     /** The batches at the broker, the oldest first. */
     final Deque<Batch> inFlight = new ArrayDeque<>();
@@ -255,6 +259,7 @@ final class BatchingPublisher {
     }
     long now = bus.nowNanos();
     List<Lane> touched = new ArrayList<>();
+    List<Map.Entry<Waiting, Lane>> empty = new ArrayList<>();
     Lane last = null;
     for (Waiting next : arrived) {
       if (last == null || !last.topic.equals(next.topic)) {
@@ -262,6 +267,10 @@ final class BatchingPublisher {
       }
       last.add(next);
       last.lingerPolicy.arrived(now);
+      if (next.message.isEmptyValue()) {
+        last.unchecked++;
+        empty.add(Map.entry(next, last));
+      }
       if (!last.touched) {
         last.touched = true;
         touched.add(last);
@@ -271,10 +280,35 @@ final class BatchingPublisher {
       lane.touched = false;
       flushOrGather(lane);
     }
+    empty.forEach(each -> checkEmptyValue(each.getKey(), each.getValue()));
+  }
+
+  /** Refuses {@code value} unless its topic is known not to be compacted. */
+  private void checkEmptyValue(Waiting value, Lane lane) {
+    bus.catalog()
+        .describe(
+            lane.topic,
+            found -> {
+              boolean isSafe = found.isPresent() && !found.get().retention().compacted();
+              if (!isSafe && lane.queue.contains(value)) {
+                lane.remove(value)
+                    .fail(
+                        found.isPresent()
+                            ? Message.refusalOfEmptyValue(lane.topic)
+                            : new RefusedException(
+                                "there is no topic %s, or its broker has not described it"
+                                    .formatted(lane.topic)));
+              }
+              lane.unchecked--;
+              flushOrGather(lane);
+            });
   }
 
   /** Sends the batches that may leave now, and sets a timer for the next one. */
   private void flushOrGather(Lane lane) {
+    if (lane.unchecked > 0) {
+      return;
+    }
     while (!lane.queue.isEmpty()) {
       long limitBytes = limitBytes(lane);
       long waitNanos = waitNanos(lane, limitBytes);

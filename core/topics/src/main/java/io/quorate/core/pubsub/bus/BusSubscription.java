@@ -3,6 +3,7 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.AsyncSubscriber;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.Message;
@@ -11,7 +12,9 @@ import io.quorate.core.pubsub.RetryBackoff;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
+import io.quorate.core.pubsub.SubscriberFailureLog;
 import io.quorate.core.pubsub.Subscription;
+import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
@@ -19,9 +22,13 @@ import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.bus.HeldDelivery.Admission;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -44,6 +51,10 @@ final class BusSubscription implements Subscription {
   private static final Logger log = LoggerFactory.getLogger(BusSubscription.class);
 
   private static final int TURN = 64;
+
+  /** The least number of retries that share a round trip to the broker. */
+  private static final int ADMITTED_TOGETHER = 64;
+
   private static final long WARNING_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
   private static final StartPosition FIRST = new StartPosition.FromSequence(0);
 
@@ -56,7 +67,10 @@ final class BusSubscription implements Subscription {
   private final Subscriber subscriber;
   private final CallbackObserver observer;
   private final String title;
-  private final Executor executor;
+  private final IntFunction<Executor> executors;
+
+  /** Replaced when a call on it is abandoned, as are {@link #runs} and {@link #invoker}. */
+  private volatile Executor executor;
 
   private final Places places = new Places();
   private final DeliveryRenewal renewals;
@@ -66,16 +80,18 @@ final class BusSubscription implements Subscription {
   private final KeyRewindTracker rewinds;
   private final FailingSubscriberMonitor failing;
   private final WorkSharer sharer;
-  private final RetryBackoff backoff;
+  private final SubscriberFailureLog failures;
 
   /** Null if the subscription's own thread handles one delivery after the other. */
   private final HandlerSlots slots;
 
   /** Null if each delivery needs its own state: for its own slot, or its own acknowledgement. */
-  private final RunHandler runs;
+  private volatile RunHandler runs;
 
-  /** Further failures are logged as warnings from this time on. */
-  private volatile long warnAgainNanos;
+  /** Null unless several handlers may run at once. */
+  private final BusyKeyMonitor busyKeys;
+
+  private final AbandonedCallTable abandoned = new AbandonedCallTable();
 
   /** Owned by the loop. */
   private long warnOfGapNanos;
@@ -100,10 +116,7 @@ final class BusSubscription implements Subscription {
   /** True as soon as the subscription is to end: then no call begins, except the last one. */
   private volatile boolean leaving;
 
-  private final SubscriberInvoker invoker = new SubscriberInvoker();
-
-  /** The last admitted delivery that had failed before. */
-  private volatile HeldDelivery admitted;
+  private volatile SubscriberInvoker invoker = new SubscriberInvoker();
 
   /** The tag of the latest delivery; owned by the bus's loop. */
   private long lastTag;
@@ -127,6 +140,7 @@ final class BusSubscription implements Subscription {
     this.pattern = pattern;
     this.options = options;
     this.subscriber = subscriber;
+    this.executors = executors;
     this.executor = executors.apply(0);
     this.slots =
         options.concurrency() > 1 || subscriber instanceof AsyncSubscriber
@@ -137,13 +151,13 @@ final class BusSubscription implements Subscription {
             && options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC
             && bus.acknowledgeDelayNanos() > 0;
     this.runs = takesRuns ? new RunHandler(bus, this) : null;
+    this.busyKeys = options.concurrency() > 1 ? new BusyKeyMonitor(this, slots, loop) : null;
     this.sharer = new WorkSharer(bus, this, loop);
-    this.backoff = new RetryBackoff(options, bus.nowNanos());
+    this.failures = new SubscriberFailureLog(options);
     this.rewinds = new KeyRewindTracker(bus, this);
     this.renewals = new DeliveryRenewal(bus, this, loop, options);
     this.failing = new FailingSubscriberMonitor(bus, this, loop);
-    this.warnAgainNanos = bus.nowNanos();
-    this.warnOfGapNanos = warnAgainNanos;
+    this.warnOfGapNanos = bus.nowNanos();
     this.observer = bus.observer();
     this.title = pattern.toString();
     observer.supplied(CallbackObserver.Kind.SUBSCRIBER, title);
@@ -227,7 +241,14 @@ final class BusSubscription implements Subscription {
     }
     lastTag = effect.tag();
     reportLoss(effect, places.taken(effect));
-    rewinds.heard(new HeldDelivery(this, effect, now));
+    HeldDelivery delivery = new HeldDelivery(this, effect, now);
+    if (!abandoned.isEmpty() && abandoned.holdsBack(effect)) {
+      delivery.admission = Admission.SET_ASIDE;
+    }
+    rewinds.heard(delivery);
+    if (busyKeys != null) {
+      busyKeys.watch();
+    }
     renewals.watch(effect);
     sharer.watch();
   }
@@ -329,7 +350,7 @@ final class BusSubscription implements Subscription {
   }
 
   private void forgetSuspicion(HeldDelivery delivery) {
-    if (delivery == admitted || renewals.mayBeDeadly(delivery)) {
+    if (delivery.admission != Admission.NONE) {
       bus.onLoop(() -> bus.poisonGate().done(delivery));
     }
   }
@@ -339,9 +360,6 @@ final class BusSubscription implements Subscription {
     BrokerEffect.Deliver effect = delivery.effect();
     if (settlement.verdict() == Verdict.ACK || settlement.verdict() == Verdict.REJECT) {
       places.settled(effect);
-    }
-    if (settlement.verdict() == Verdict.ACK) {
-      backoff.succeeded(bus.nowNanos());
     }
     boolean isRewind =
         (settlement.verdict() == Verdict.NACK || settlement.verdict() == Verdict.RELEASE)
@@ -365,7 +383,6 @@ final class BusSubscription implements Subscription {
    */
   void acknowledge(BrokerEffect.DeliverRun run, int from, int count, boolean atOnce) {
     places.settled(run.delivery(from), count);
-    backoff.succeeded(bus.nowNanos());
     failing.succeeded();
     for (int i = 0; i < count; i++) {
       observer.returned(CallbackObserver.Kind.SUBSCRIBER, title);
@@ -402,23 +419,52 @@ final class BusSubscription implements Subscription {
   }
 
   /** The queued item that the subscriber may receive now; null if there is none. */
-  private Object next() {
+  Object next() {
     boolean full = open && inHand.get() >= options.credits();
+    Object item;
     if (slots == null) {
-      Object item = queue.peek();
-      return full && item instanceof HeldDelivery next && next.isWaiting() ? null : item;
+      item = queue.peek();
+      if (isAt(item, Admission.SET_ASIDE)) {
+        item = queue.first(notSetAside());
+      }
+      if (full && item instanceof HeldDelivery next && next.isWaiting()) {
+        return null;
+      }
+    } else {
+      item =
+          slots.first(
+              queue,
+              notSetAside()
+                  .and(each ->
+                      each instanceof HeldDelivery next
+                          ? !next.isWaiting() || mayLeaveQueue(next, full)
+                          : !(each instanceof Closed && slots.isBusy())));
     }
-    HeldDelivery first = admitted;
-    if (first != null && first.isWaiting() && queue.first(first::equals) != null) {
-      // Other deliveries may wait for its end, so it must not be overtaken.
-      return first;
-    }
-    return slots.first(
-        queue,
-        item ->
-            item instanceof HeldDelivery next
-                ? !next.isWaiting() || mayLeaveQueue(next, full)
-                : !(item instanceof Closed && slots.isBusy()));
+    return isAt(item, Admission.ASKED) ? null : item;
+  }
+
+  private boolean isAt(Object item, Admission admission) {
+    return item instanceof HeldDelivery delivery
+        && delivery.admission == admission
+        && open
+        && delivery.isWaiting();
+  }
+
+  /** A filter for one pass over the queue, which skips the keys that wait at the gate. */
+  private Predicate<Object> notSetAside() {
+    Set<String> keys = new HashSet<>();
+    return item -> {
+      if (!(item instanceof HeldDelivery delivery)) {
+        return true;
+      }
+      if (isAt(delivery, Admission.SET_ASIDE)) {
+        if (!delivery.effect().key().isEmpty()) {
+          keys.add(KeyRewindTracker.keyOf(delivery.effect()));
+        }
+        return false;
+      }
+      return keys.isEmpty() || !keys.contains(KeyRewindTracker.keyOf(delivery.effect()));
+    };
   }
 
   /**
@@ -437,21 +483,23 @@ final class BusSubscription implements Subscription {
   }
 
   private void run() {
+    SubscriberInvoker own = invoker;
     for (int i = 0; i < TURN; i++) {
       Object item = next();
       if (item == null) {
         break;
       }
-      if (open
-          && item instanceof HeldDelivery delivery
-          && admitted != delivery
-          && renewals.mayBeDeadly(delivery)) {
-        bus.onLoop(() -> bus.poisonGate().admit(delivery, () -> goOnWith(delivery)));
+      if (open && item instanceof HeldDelivery delivery && needsAdmission(delivery)) {
+        requestAdmission(delivery);
+        continue;
+      }
+      own.begin();
+      bring(item);
+      own.end();
+      if (own != invoker) {
+        // The call was abandoned, and another thread works for the subscriber.
         return;
       }
-      invoker.begin();
-      bring(item);
-      invoker.end();
       // Not earlier, so that the delivery is always found in one of the two places.
       if (!(item instanceof HeldRun run) || run.isUsedUp()) {
         queue.remove(item);
@@ -469,18 +517,42 @@ final class BusSubscription implements Subscription {
     schedule();
   }
 
-  /** On the loop: allows the subscriber to start {@code delivery}. */
-  private void goOnWith(HeldDelivery delivery) {
-    admitted = delivery;
-    running.set(false);
-    schedule();
+  private boolean needsAdmission(HeldDelivery delivery) {
+    return delivery.admission == Admission.NONE
+        && delivery.isWaiting()
+        && renewals.mayBeDeadly(delivery);
+  }
+
+  /**
+   * Takes {@code first} to the gate, with the next retries. Only a delivery without an earlier one
+   * of its key goes there, since the gate may let others wait for it.
+   */
+  private void requestAdmission(HeldDelivery first) {
+    Set<String> keys = new HashSet<>();
+    List<HeldDelivery> asking = new ArrayList<>(List.of(first));
+    if (first.attempt() > 1) {
+      asking.addAll(
+          queue.deliveries(
+              each ->
+                  each.isWaiting()
+                      && (each.effect().key().isEmpty()
+                          || keys.add(KeyRewindTracker.keyOf(each.effect())))
+                      && each != first
+                      && each.attempt() > 1
+                      && needsAdmission(each),
+              Math.max(ADMITTED_TOGETHER, options.concurrency()) - 1));
+    }
+    asking.forEach(each -> each.admission = Admission.ASKED);
+    bus.onLoop(() -> asking.forEach(bus.poisonGate()::admit));
   }
 
   private void bring(Object item) {
     if (item instanceof Closed closed) {
       bus.onLoop(() -> bus.subscriptions().callsOver(this));
       guard("onClosed", () -> subscriber.onClosed(closed.reason()));
-      bus.onLoop(() -> bus.subscriptions().free(number));
+      // Another subscription must not get a thread that hangs.
+      boolean mayReuse = abandoned.isEmpty();
+      bus.onLoop(() -> bus.subscriptions().free(number, mayReuse));
     } else if (item instanceof HeldRun run) {
       if (goesOn() && !renewals.mayBeDeadly(run.effect)) {
         runs.handle(run);
@@ -526,7 +598,7 @@ final class BusSubscription implements Subscription {
   }
 
   /** Calls the subscriber for a delivery of {@code run}; returns its failure, or null. */
-  String callFor(HeldRun run, int index) {
+  Throwable callFor(HeldRun run, int index) {
     return SubscriberInvoker.failureOf(() -> subscriber.onDelivery(run.deliveryAt(index)));
   }
 
@@ -571,20 +643,21 @@ final class BusSubscription implements Subscription {
   }
 
   /** Settles {@code delivery} after its handler has ended; {@code failure} is null on success. */
-  void finish(HeldDelivery delivery, String failure) {
+  void finish(HeldDelivery delivery, Throwable failure) {
+    if (!delivery.endCall()) {
+      abandoned.remove(delivery);
+      return;
+    }
     if (failure != null) {
+      String reason = FailureInspector.text(failure);
       bus.meters().countFailure();
-      long delayMillis = backoff.delayAfter(delivery.attempt(), bus.nowNanos()).toMillis();
-      logFailure(delivery, failure);
-      if (delayMillis > options.retryDelay().toMillis()) {
-        BrokerEffect.Deliver effect = delivery.effect();
-        Settlement note =
-            SubscriberNoteCodec.encode(
-                effect.subscription(), new SubscriberNote.BacksOff(effect.tag()));
-        bus.settler().settle(effect.session(), note, null, tag -> {});
+      failures.threw(delivery, failure, bus.nowNanos());
+      if (options.rejects(failure)) {
+        delivery.settleIfOpen(Verdict.REJECT, 0, reason);
+      } else if (delivery.isTaken()) {
+        retry(delivery, reason);
       }
-      delivery.settleIfOpen(Verdict.NACK, delayMillis, failure);
-      observer.threw(CallbackObserver.Kind.SUBSCRIBER, title, failure);
+      observer.threw(CallbackObserver.Kind.SUBSCRIBER, title, reason);
     } else {
       observer.returned(CallbackObserver.Kind.SUBSCRIBER, title);
     }
@@ -595,21 +668,77 @@ final class BusSubscription implements Subscription {
     sharer.hasRoom();
   }
 
-  private void logFailure(HeldDelivery delivery, String failure) {
-    long now = bus.nowNanos();
-    if (now - warnAgainNanos >= 0) {
-      warnAgainNanos = now + WARNING_INTERVAL_NANOS;
-      log.warn("subscriber threw delivery={} failure={}", delivery, failure);
+  /**
+   * On the loop: continues without the handler of {@code delivery}, which has outlasted its time
+   * limit. The handler is not interrupted, and its result is ignored. Returns false if it has ended
+   * meanwhile, or too many others hang.
+   */
+  boolean abandon(HeldDelivery delivery) {
+    if (!abandoned.hasRoom() || !delivery.abandon(() -> replaceThreadOf(delivery))) {
+      return false;
+    }
+    log.warn(
+        "a handler has outlasted its time limit, and the subscription continues without it; raise"
+            + " withHandlingLimit if the job needs longer delivery={} group={}",
+        delivery,
+        options.group().orElse(""));
+    // A failure returns the later deliveries of the key before it is free.
+    delivery.settleIfOpen(Verdict.NACK, 0, "not handled in time");
+    if (slots != null) {
+      slots.vacate(delivery);
     } else {
-      log.debug("subscriber threw delivery={} failure={}", delivery, failure);
+      queue.spread();
+      queue.remove(delivery);
+      running.set(false);
+    }
+    schedule();
+    return true;
+  }
+
+  private void replaceThreadOf(HeldDelivery delivery) {
+    int thread = abandoned.add(delivery);
+    if (slots == null) {
+      executor = executors.apply(thread);
+      invoker = new SubscriberInvoker();
+      runs = runs == null ? null : new RunHandler(bus, this);
     }
   }
 
+  /** On the loop: the gate has learnt the options of {@code topic}. */
+  void described(String topic, TopicOptions known) {
+    renewals.described(topic, known);
+  }
+
+  /** Any thread: see {@link io.quorate.core.pubsub.Delivery#isDeletion}. */
+  boolean isDeletion(String topic, Message message) {
+    return message.unwrap().length == 0 && renewals.isCompacted(topic);
+  }
+
+  /** Refuses {@code delivery} with a delay that a broker replaces if it knows the note. */
+  private void retry(HeldDelivery delivery, String reason) {
+    BrokerEffect.Deliver effect = delivery.effect();
+    if (delivery.comesAgain()) {
+      SubscriberNote note = new SubscriberNote.Threw(effect.tag(), options.retryDelay().toMillis());
+      bus.settler()
+          .settle(
+              effect.session(),
+              SubscriberNoteCodec.encode(effect.subscription(), note),
+              null,
+              _ -> {});
+    }
+    Duration delay = RetryBackoff.tenfold(options.retryDelay(), delivery.attempt());
+    delivery.settleIfOpen(Verdict.NACK, delay.toMillis(), reason);
+  }
+
   private void guard(String name, SubscriberInvoker.Call call) {
-    String failure = SubscriberInvoker.failureOf(call);
+    Throwable failure = SubscriberInvoker.failureOf(call);
     if (failure != null) {
       bus.meters().countFailure();
-      log.warn("subscriber threw call={} pattern={} failure={}", name, pattern, failure);
+      log.warn(
+          "subscriber threw call={} pattern={} failure={}",
+          name,
+          pattern,
+          FailureInspector.text(failure));
     }
   }
 

@@ -97,7 +97,7 @@ final class BusSubscriptionRegistry {
     try {
       made = new BusSubscription(bus, number, pattern, wish, subscriber, threadFor(number), loop);
     } catch (RuntimeException e) {
-      free(number);
+      free(number, true);
       future.settle(null, new RefusedException("no thread available for the subscriber", e));
       return;
     }
@@ -198,9 +198,9 @@ final class BusSubscriptionRegistry {
   }
 
   /** Releases the thread of a subscription after the last call of its subscriber. */
-  void free(long number) {
+  void free(long number, boolean mayReuse) {
     Integer thread = threads.remove(number);
-    if (thread != null) {
+    if (thread != null && mayReuse) {
       freeThreads.add(thread);
     }
   }

@@ -37,6 +37,15 @@ final class DeliveryQueue {
     }
   }
 
+  /** The first {@code most} deliveries that {@code which} selects, without those in runs. */
+  synchronized List<HeldDelivery> deliveries(Predicate<HeldDelivery> which, int most) {
+    return items.stream()
+        .filter(item -> item instanceof HeldDelivery delivery && which.test(delivery))
+        .map(HeldDelivery.class::cast)
+        .limit(most)
+        .toList();
+  }
+
   synchronized void remove(Object item) {
     items.remove(item);
   }

@@ -3,6 +3,7 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.EventLoop;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
@@ -13,6 +14,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
@@ -43,11 +45,17 @@ final class DeliveryRenewal {
   /** The time limit of the subscriber, whatever the topic's limit is. */
   private final long limitNanos;
 
+  /** As {@link #limitNanos}, even if the subscriber acknowledges by hand. */
+  private final long handlingNanos;
+
   /** The broker's time limit for acknowledgements by topic; 0 until known. */
   private final Map<String, Long> ackNanos = new TreeMap<>();
 
   /** Topics whose messages may fail more than once before they become dead letters. */
   private final Set<String> patient = new ConcurrentSkipListSet<>();
+
+  /** For each topic whose options are known, whether it is compacted. */
+  private final Map<String, Boolean> compacted = new ConcurrentHashMap<>();
 
   /** The shortest known limit; also read by the subscriber's thread. */
   private volatile long leastAckNanos = Long.MAX_VALUE;
@@ -78,7 +86,8 @@ final class DeliveryRenewal {
     this.subscription = subscription;
     this.loop = loop;
     boolean automatic = options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC;
-    this.limitNanos = automatic ? options.handlingLimit().toNanos() : 0;
+    this.handlingNanos = options.handlingLimit().toNanos();
+    this.limitNanos = automatic ? handlingNanos : 0;
   }
 
   /** Any thread: the subscriber is about to start {@code delivery}, or has just done so. */
@@ -86,7 +95,7 @@ final class DeliveryRenewal {
     current.add(delivery);
   }
 
-  /** The subscriber's thread: the call has returned. */
+  /** Any thread: the call has returned, or was abandoned. */
   void end(HeldDelivery done) {
     current.remove(done);
     if (limitNanos == 0 && done.isTaken() && waitedLong(done)) {
@@ -110,15 +119,29 @@ final class DeliveryRenewal {
 
   /**
    * Any thread: whether the broker must be notified when the subscriber starts {@code delivery},
-   * because it has failed before or is on its last attempt, as far as known.
+   * because it has failed before or is on its last attempt, as far as known. The first delivery of
+   * any topic also waits there for the topic's options.
    */
   boolean mayBeDeadly(HeldDelivery delivery) {
-    return delivery.comesAgain() && (delivery.attempt() > 1 || !patient.contains(delivery.topic()));
+    return delivery.comesAgain()
+        ? delivery.attempt() > 1 || !patient.contains(delivery.topic())
+        : !compacted.containsKey(delivery.topic());
   }
 
   /** Any thread: as above, for all deliveries of {@code run}. */
   boolean mayBeDeadly(BrokerEffect.DeliverRun run) {
-    return run.kind() != TopicKind.MEMORY && !patient.contains(run.topic());
+    return run.kind() != TopicKind.MEMORY
+        ? !patient.contains(run.topic())
+        : !compacted.containsKey(run.topic());
+  }
+
+  /** Any thread. */
+  boolean isCompacted(String topic) {
+    return compacted.getOrDefault(topic, false);
+  }
+
+  void described(String topic, TopicOptions options) {
+    compacted.put(topic, options.retention().compacted());
   }
 
   /** Starts to check the time limit of {@code message}, which waits for the subscriber. */
@@ -165,6 +188,7 @@ final class DeliveryRenewal {
               if (options.isPresent()) {
                 long nanos = options.get().redelivery().ackTimeout().toNanos();
                 ackNanos.put(topic, nanos);
+                described(topic, options.get());
                 if (options.get().redelivery().maxDeliveries() > 1) {
                   patient.add(topic);
                 } else {
@@ -190,6 +214,13 @@ final class DeliveryRenewal {
       return;
     }
     long now = bus.nowNanos();
+    for (HeldDelivery working : current) {
+      // By then the broker has given the message to another member, if there is one.
+      long overNanos = now - working.takenNanos() - timeOf(working, handlingNanos);
+      if (overNanos > 0 && overNanos >= ackNanos(working) && subscription.abandon(working)) {
+        end(working);
+      }
+    }
     promise(!isStuckBy(now + leastAckNanos / 4));
     boolean renews = false;
     for (HeldDelivery working : current) {

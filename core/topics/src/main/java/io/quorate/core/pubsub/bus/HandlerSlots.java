@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub.bus;
 
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
@@ -8,7 +9,6 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * The running handlers of a subscription that has several, or whose subscriber returns futures.
@@ -17,28 +17,37 @@ import java.util.stream.Stream;
 final class HandlerSlots {
   private final int size;
   private final IntFunction<Executor> executors;
+
+  /** The numbers of the threads that handlers use, including abandoned handlers. */
   private final BitSet used = new BitSet();
+
+  /** The handlers that have a slot. Only looked up, so their order has no effect. */
+  private final Set<HeldDelivery> running = new HashSet<>();
+
   private final Set<String> keys = new HashSet<>();
-  private final List<SubscriberInvoker> invokers;
+  private final List<SubscriberInvoker> invokers = new ArrayList<>();
 
   HandlerSlots(int size, IntFunction<Executor> executors) {
     this.size = size;
     this.executors = executors;
-    this.invokers = Stream.generate(SubscriberInvoker::new).limit(size).toList();
   }
 
   synchronized boolean isBusy() {
-    return !used.isEmpty();
+    return !running.isEmpty();
   }
 
   /** Returns whether the calling thread runs a handler. */
-  boolean isHere() {
+  synchronized boolean isHere() {
     return invokers.stream().anyMatch(SubscriberInvoker::isHere);
   }
 
   /** Returns whether {@code delivery} can start now. */
   synchronized boolean hasRoomFor(HeldDelivery delivery) {
-    return used.cardinality() < size && (keys.isEmpty() || !keys.contains(keyOf(delivery)));
+    return running.size() < size && (keys.isEmpty() || !keys.contains(keyOf(delivery)));
+  }
+
+  synchronized boolean hasIdleSlot() {
+    return running.size() < size;
   }
 
   /**
@@ -46,7 +55,7 @@ final class HandlerSlots {
    * during the search, so a delivery cannot overtake an earlier one of its key.
    */
   synchronized Object first(DeliveryQueue queue, Predicate<Object> mayGoOn) {
-    if (used.cardinality() < size) {
+    if (running.size() < size) {
       return queue.first(mayGoOn);
     }
     Object head = queue.peek();
@@ -59,29 +68,39 @@ final class HandlerSlots {
    * @throws java.util.concurrent.RejectedExecutionException if the environment is closed
    */
   void start(HeldDelivery delivery, Consumer<Runnable> handler) {
-    String key = keyOf(delivery);
-    int slot = take(key);
+    int thread;
+    SubscriberInvoker invoker;
+    synchronized (this) {
+      thread = used.nextClearBit(0);
+      used.set(thread);
+      running.add(delivery);
+      if (!keyOf(delivery).isEmpty()) {
+        keys.add(keyOf(delivery));
+      }
+      if (thread == invokers.size()) {
+        invokers.add(new SubscriberInvoker());
+      }
+      invoker = invokers.get(thread);
+    }
     executors
-        .apply(slot)
+        .apply(thread)
         .execute(() -> {
-          invokers.get(slot).begin();
-          handler.accept(() -> free(slot, key));
-          invokers.get(slot).end();
+          invoker.begin();
+          handler.accept(() -> free(thread, delivery));
+          invoker.end();
         });
   }
 
-  private synchronized int take(String key) {
-    int slot = used.nextClearBit(0);
-    used.set(slot);
-    if (!key.isEmpty()) {
-      keys.add(key);
+  /** Frees the slot and the key of {@code delivery}, but not its thread. */
+  synchronized void vacate(HeldDelivery delivery) {
+    if (running.remove(delivery)) {
+      keys.remove(keyOf(delivery));
     }
-    return slot;
   }
 
-  private synchronized void free(int slot, String key) {
-    used.clear(slot);
-    keys.remove(key);
+  private synchronized void free(int thread, HeldDelivery delivery) {
+    used.clear(thread);
+    vacate(delivery);
   }
 
   private static String keyOf(HeldDelivery delivery) {

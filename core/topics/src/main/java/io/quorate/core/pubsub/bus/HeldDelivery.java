@@ -6,6 +6,7 @@ import io.quorate.core.pubsub.FencedException;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.ReplyTo;
 import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
@@ -27,6 +28,19 @@ final class HeldDelivery implements Delivery {
     SETTLED
   }
 
+  /** The progress of a delivery at the {@link PoisonMessageGate}. */
+  enum Admission {
+    /** The gate has not seen the delivery. */
+    NONE,
+    /** Waits for an answer of the broker, and later deliveries wait too. */
+    ASKED,
+    /** Waits for another call to end, and only its key waits too. */
+    SET_ASIDE,
+    ADMITTED
+  }
+
+  volatile Admission admission = Admission.NONE;
+
   private final BusSubscription subscription;
   private final BrokerEffect.Deliver effect;
 
@@ -44,6 +58,9 @@ final class HeldDelivery implements Delivery {
 
   /** Guarded by this. */
   private Stage stage = Stage.QUEUED;
+
+  /** True once the handler has ended, or was abandoned. Guarded by this. */
+  private boolean hasEnded;
 
   HeldDelivery(BusSubscription subscription, BrokerEffect.Deliver effect, long nowNanos) {
     this.subscription = subscription;
@@ -66,6 +83,37 @@ final class HeldDelivery implements Delivery {
 
   long prolongedNanos() {
     return prolongedNanos;
+  }
+
+  /** Records the progress at the gate, and lets the subscriber look at its queue again. */
+  void advance(Admission next) {
+    admission = next;
+    subscription.schedule();
+  }
+
+  /** On the loop: passes the options of the topic to the subscription. */
+  void described(TopicOptions options) {
+    subscription.described(topic(), options);
+  }
+
+  /**
+   * Runs {@code replace} unless the handler has ended, and returns whether it did. A handler that
+   * ends later sees the effects of {@code replace}.
+   */
+  synchronized boolean abandon(Runnable replace) {
+    if (hasEnded) {
+      return false;
+    }
+    hasEnded = true;
+    replace.run();
+    return true;
+  }
+
+  /** Records the end of the handler; returns false if it was abandoned before. */
+  synchronized boolean endCall() {
+    boolean isInTime = !hasEnded;
+    hasEnded = true;
+    return isInTime;
   }
 
   /** Returns whether the broker delivers the message again if it is not settled. */
@@ -215,6 +263,11 @@ final class HeldDelivery implements Delivery {
       message = decoded;
     }
     return decoded;
+  }
+
+  @Override
+  public boolean isDeletion() {
+    return subscription.isDeletion(topic(), message());
   }
 
   @Override

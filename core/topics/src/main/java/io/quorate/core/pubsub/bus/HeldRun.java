@@ -136,6 +136,11 @@ final class HeldRun {
     }
 
     @Override
+    public boolean isDeletion() {
+      return subscription.isDeletion(topic(), message);
+    }
+
+    @Override
     public String topic() {
       return effect.topic();
     }

@@ -2,43 +2,41 @@ package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.pubsub.DeadLetters;
+import io.quorate.core.pubsub.RetryBackoff;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
+import io.quorate.core.pubsub.bus.HeldDelivery.Admission;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.LinkedHashSet;
-import java.util.Set;
+import java.util.Optional;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Controls the start of deliveries that may crash their process: those that have failed before, or
- * must not fail again. The broker is notified before a subscriber starts such a delivery, so that
- * it can attribute a crash. A delivery on its last two attempts starts only while subscribers work
- * on no other such delivery, so that a crash does not affect the others. The delivery waits for the
- * others for up to their time limits. Owned by the bus's loop.
+ * Controls the start of deliveries that have failed before, or must not fail again. The broker is
+ * notified first, so that it can attribute a crash. It answers whether the message may have crashed
+ * its subscribers. Only such deliveries wait for each other, for up to their time limits, so that a
+ * crash makes no dead letter of another one. Owned by the bus's loop.
  */
 final class PoisonMessageGate {
   private static final Logger log = LoggerFactory.getLogger(PoisonMessageGate.class);
   private static final long WARNING_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  /** A delivery that is to start, with the action that starts it. */
-  private record Waiting(HeldDelivery delivery, boolean alone, Runnable begin) {}
-
   private final BrokerBus bus;
   private final EventLoop loop;
-  private final Deque<Waiting> waiting = new ArrayDeque<>();
 
-  /** The started deliveries, in order. */
-  private final Set<HeldDelivery> begun = new LinkedHashSet<>();
+  /** The deliveries that must start alone, in order. */
+  private final Deque<HeldDelivery> waiting = new ArrayDeque<>();
 
-  /** The started delivery that excludes all others; null if there is none. */
+  /** The admitted delivery that excludes those in {@link #waiting}; null if there is none. */
   private HeldDelivery alone;
 
+  private boolean isLookScheduled;
   private long warnAgainNanos;
 
   PoisonMessageGate(BrokerBus bus, EventLoop loop) {
@@ -47,27 +45,48 @@ final class PoisonMessageGate {
     this.warnAgainNanos = bus.nowNanos();
   }
 
-  /** Runs {@code begin} once the subscriber may start {@code delivery}. */
-  void admit(HeldDelivery delivery, Runnable begin) {
+  /** Admits {@code delivery} once the subscriber may start it. */
+  void admit(HeldDelivery delivery) {
     bus.catalog()
         .describe(
             delivery.topic(),
             options -> {
-              int most = options.map(each -> each.redelivery().maxDeliveries()).orElse(1);
-              if (options.isPresent() && delivery.attempt() > most) {
-                warnOfMissingRoom(delivery, options.get());
+              options.ifPresent(delivery::described);
+              if (!delivery.comesAgain() || (delivery.attempt() == 1 && limitOf(options) > 1)) {
+                delivery.advance(Admission.ADMITTED);
+              } else {
+                tell(
+                    delivery,
+                    new SubscriberNote.Asks(delivery.effect().tag()),
+                    answer -> answered(delivery, options, answer));
               }
-              if (delivery.attempt() == 1 && most > 1) {
-                begin.run();
-                return;
-              }
-              // Two attempts, since a message on its first attempt may crash the process during
-              // one.
-              Waiting next = new Waiting(delivery, delivery.attempt() >= most - 1, begin);
-              waiting.add(next);
-              admitNext();
-              scheduleEndOfTimeout(next);
             });
+  }
+
+  private static int limitOf(Optional<TopicOptions> options) {
+    return options.map(each -> each.redelivery().maxDeliveries()).orElse(1);
+  }
+
+  private void answered(HeldDelivery delivery, Optional<TopicOptions> options, long answer) {
+    // Serves 0.4.0 alone, whose brokers do not count losses. The last two attempts run alone there.
+    boolean isFormerLevel = answer > SubscriberNote.Asks.ALONE;
+    options.ifPresent(topic -> {
+      int most = isFormerLevel ? limitOf(options) : RetryBackoff.mostDeliveries(topic.redelivery());
+      if (delivery.attempt() > most) {
+        warnOfMissingRoom(delivery, topic);
+      }
+    });
+    if (answer <= 0) {
+      delivery.advance(Admission.ADMITTED);
+    } else if (isFormerLevel && delivery.attempt() < limitOf(options) - 1) {
+      begin(delivery);
+    } else {
+      waiting.add(delivery);
+      admitNext();
+      if (alone != delivery && delivery.attempt() > 1) {
+        delivery.advance(Admission.SET_ASIDE);
+      }
+    }
   }
 
   /** A message outlives its last attempt only if its dead letter could not be stored. */
@@ -87,80 +106,68 @@ final class PoisonMessageGate {
     }
   }
 
-  private void scheduleEndOfTimeout(Waiting next) {
-    if (!waiting.contains(next)) {
-      return;
+  private void admitNext() {
+    while (alone == null && !waiting.isEmpty()) {
+      HeldDelivery next = waiting.remove();
+      if (next.isWaiting()) {
+        alone = next;
+        begin(next);
+      } else {
+        // The bus has returned the delivery meanwhile, so it only has to leave its queue.
+        next.advance(Admission.ADMITTED);
+      }
     }
-    try {
-      loop.schedule(
-          bus.timeoutNanos(),
-          () -> {
-            forgetLate();
-            admitNext();
-            if (!next.delivery().isWaiting() && waiting.remove(next)) {
-              // The bus has returned the delivery meanwhile: the ones behind it need not wait.
-              next.begin().run();
-            }
-            scheduleEndOfTimeout(next);
-          });
-    } catch (RejectedExecutionException e) {
-      // The environment is closed, and the subscriber's thread will start no more deliveries.
-      waiting.remove(next);
+    if (!waiting.isEmpty() && !isLookScheduled) {
+      try {
+        loop.schedule(bus.timeoutNanos(), this::look);
+        isLookScheduled = true;
+      } catch (RejectedExecutionException e) {
+        // The environment is closed, and the subscribers' threads will start no more deliveries.
+        waiting.clear();
+      }
     }
   }
 
-  /** Ignores deliveries that exceed their time limit, so that they do not block the others. */
-  private void forgetLate() {
-    long now = bus.nowNanos();
-    begun.removeIf(each -> !each.isWaiting() && !each.isWithinItsTime(now));
-    if (alone != null && !begun.contains(alone)) {
+  /** Ignores a delivery that exceeds its time limit, so that it does not block the others. */
+  private void look() {
+    isLookScheduled = false;
+    if (alone != null && !alone.isWaiting() && !alone.isWithinItsTime(bus.nowNanos())) {
       alone = null;
     }
+    waiting.removeIf(each -> !each.isWaiting());
+    admitNext();
   }
 
-  private void admitNext() {
-    while (!waiting.isEmpty() && alone == null) {
-      if (waiting.peek().alone() && !begun.isEmpty()) {
-        return;
-      }
-      admit(waiting.poll());
-    }
+  private void begin(HeldDelivery delivery) {
+    tell(
+        delivery,
+        new SubscriberNote.Begins(delivery.effect().tag()),
+        _ -> delivery.advance(Admission.ADMITTED));
   }
 
-  private void admit(Waiting next) {
-    HeldDelivery delivery = next.delivery();
-    begun.add(delivery);
-    if (next.alone()) {
-      alone = delivery;
-    }
-    tellBegun(delivery, next.begin());
-  }
-
-  /** Notifies the broker, after all earlier settlements, and then runs {@code then}. */
-  void tellBegun(HeldDelivery delivery, Runnable then) {
+  /** Sends {@code note} after all earlier settlements. */
+  private void tell(HeldDelivery delivery, SubscriberNote note, LongConsumer answered) {
     BrokerEffect.Deliver effect = delivery.effect();
     bus.settler()
         .settle(
             effect.session(),
-            SubscriberNoteCodec.encode(
-                effect.subscription(), new SubscriberNote.Begins(effect.tag())),
+            SubscriberNoteCodec.encode(effect.subscription(), note),
             null,
-            answered -> then.run());
+            answered);
   }
 
   /** Removes {@code delivery}, which the subscriber has finished or will not start. */
   void done(HeldDelivery delivery) {
-    if (begun.remove(delivery)) {
-      if (alone == delivery) {
-        alone = null;
-      }
+    if (alone == delivery) {
+      alone = null;
       admitNext();
+    } else {
+      waiting.remove(delivery);
     }
   }
 
-  /** Drops all deliveries, since their session is over. */
+  /** Lets the next delivery start, since the session of the present one is over. */
   void over() {
-    begun.clear();
     alone = null;
     admitNext();
   }

@@ -35,7 +35,7 @@ final class RunHandler {
     // The broker can send more while the subscriber uses the other half of its credits.
     int most = subscription.options.credits() / 2;
     int handled = 0;
-    String failure = null;
+    Throwable failure = null;
     while (index != HeldRun.NONE && failure == null) {
       failure = subscription.callFor(run, index);
       if (failure == null) {

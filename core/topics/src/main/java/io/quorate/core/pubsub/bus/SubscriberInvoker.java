@@ -38,28 +38,25 @@ final class SubscriberInvoker {
     return caller == Thread.currentThread();
   }
 
-  /** Runs {@code call}, and passes its failure as text to {@code ended} once; null on success. */
-  static void whenEnded(Callable<CompletionStage<?>> call, Consumer<String> ended) {
-    String thrown =
+  /** Runs {@code call}, and passes its failure to {@code ended} once; null on success. */
+  static void whenEnded(Callable<CompletionStage<?>> call, Consumer<Throwable> ended) {
+    Throwable thrown =
         failureOf(() ->
             Objects.requireNonNull(call.call(), "the subscriber returned null")
                 .whenComplete((result, failure) ->
-                    ended.accept(
-                        failure == null
-                            ? null
-                            : FailureInspector.text(FailureInspector.cause(failure)))));
+                    ended.accept(failure == null ? null : FailureInspector.cause(failure))));
     if (thrown != null) {
       ended.accept(thrown);
     }
   }
 
-  /** Runs {@code call}; returns a description of any exception or error, or null. */
-  static String failureOf(Call call) {
+  /** Runs {@code call}; returns any exception or error, or null. */
+  static Throwable failureOf(Call call) {
     try {
       call.run();
       return null;
     } catch (Throwable e) {
-      return FailureInspector.text(e);
+      return e;
     }
   }
 }

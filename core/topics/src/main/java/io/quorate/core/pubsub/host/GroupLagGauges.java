@@ -2,6 +2,7 @@ package io.quorate.core.pubsub.host;
 
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
+import io.quorate.core.pubsub.DeadLetterLog;
 import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.TopicPattern;
@@ -17,7 +18,7 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * Reports the backlog of a broker's topics as gauges: {@code topic_group_lag} for each group,
  * {@code topic_dead_letters} for each dead-letter topic, and {@code topic_scheduled_messages} for
- * each topic that has had messages for later. Thread-safe.
+ * each topic that has had messages for later. Also logs the new dead letters. Thread-safe.
  */
 public final class GroupLagGauges implements Registration {
   /** The interval at which the owner of a broker should report. */
@@ -30,6 +31,9 @@ public final class GroupLagGauges implements Registration {
   private static final String DEAD = "topic_dead_letters";
   private static final String SCHEDULED = "topic_scheduled_messages";
 
+  private static final long MAX_LETTER_AGE_MILLIS = TimeUnit.MINUTES.toMillis(1);
+
+  private final DeadLetterLog letters = new DeadLetterLog();
   private final Metrics metrics;
   private final String broker;
 
@@ -51,6 +55,12 @@ public final class GroupLagGauges implements Registration {
 
   /** Updates the gauges. Call this on the thread that owns {@code core}. */
   public void tell(BrokerCore core) {
+    for (BrokerCore.NewLetter each : core.takeNewLetters()) {
+      // Older letters come from the replay of a log.
+      if (core.nowMillis() - each.atMillis() < MAX_LETTER_AGE_MILLIS) {
+        letters.stored(each.topic(), each.reason(), each.atMillis());
+      }
+    }
     tell(core.topics(ALL), core.scheduledMessages());
   }
 

@@ -161,8 +161,8 @@ public final class LocalBroker implements BrokerConnection, ClientSessionAuthori
               return over;
             });
     over.thenRun(registration::close);
-    if (!core.isUpgraded()) {
-      submitNow(new BrokerCommand.Upgrade(BrokerCommand.Upgrade.LEVEL));
+    if (!core.hasRetryLevel()) {
+      submitNow(new BrokerCommand.Upgrade(BrokerCommand.Upgrade.RETRY_LEVEL));
     }
   }
 

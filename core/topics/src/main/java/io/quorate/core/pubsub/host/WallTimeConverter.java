@@ -182,7 +182,7 @@ public final class WallTimeConverter {
   }
 
   /** The wall time for the broker's time {@code millis}, in milliseconds since 1970. */
-  long wallMillis(long millis) {
+  public long wallMillis(long millis) {
     Map.Entry<Long, Long> old = earlier.ceilingEntry(millis);
     if (old != null) {
       return millis + old.getValue();

@@ -17,6 +17,8 @@ class SubscriberNoteCodecTest {
           new SubscriberNote.Renews(false), "RENEWS_NO_MORE 0",
           new SubscriberNote.Extends(42), "EXTENDS 42",
           new SubscriberNote.BacksOff(42), "BACKS_OFF 42",
+          new SubscriberNote.Threw(42, 0), "THREW 42",
+          new SubscriberNote.Asks(42), "ASKS 42",
           new SubscriberNote.Shares(), "SHARES 0",
           new SubscriberNote.Lost(), "LOST 0");
 

@@ -409,9 +409,30 @@ public sealed interface BrokerCommand {
     /** The level of 0.4.0, with its rules for dead letters, retention and shared work. */
     public static final int LEVEL = 7;
 
+    /** The level of 0.5.0, with its rules for retries. Replicas of 0.4.0 stop at it. */
+    public static final int RETRY_LEVEL = 8;
+
     public Upgrade {
-      if (level != LEVEL) {
-        throw new IllegalArgumentException("level must be " + LEVEL + ", was " + level);
+      if (level < LEVEL || level > RETRY_LEVEL) {
+        throw new IllegalArgumentException(
+            "level must be " + LEVEL + " to " + RETRY_LEVEL + ", was " + level);
+      }
+    }
+  }
+
+  /**
+   * Marks letters of one partition of a dead-letter topic as resent or discarded. Only after {@link
+   * Upgrade#RETRY_LEVEL}.
+   *
+   * @hidden
+   * @since 0.5.0
+   */
+  record Dismiss(String topic, int partition, List<Long> sequences) implements BrokerCommand {
+    public Dismiss {
+      TopicPattern.requireTopic(topic);
+      sequences = List.copyOf(sequences);
+      if (partition < 0) {
+        throw new IllegalArgumentException("partition must not be negative, was " + partition);
       }
     }
   }

@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub.broker.protocol;
 
+import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
@@ -89,6 +90,36 @@ public final class BrokerCore {
   /** Returns whether a {@link BrokerCommand.Upgrade} was carried out. */
   public boolean isUpgraded() {
     return machine.isUpgraded();
+  }
+
+  /** Returns whether {@link BrokerCommand.Upgrade#RETRY_LEVEL} was recorded. */
+  public boolean hasRetryLevel() {
+    return machine.hasRetryLevel();
+  }
+
+  /**
+   * A dead letter that was stored in {@code topic}, at {@code atMillis} of the broker's time.
+   *
+   * @hidden
+   */
+  public record NewLetter(String topic, DeadLetterReason reason, long atMillis) {}
+
+  /** The latest dead letters since the last call, for a log. Does not change the state. */
+  public List<NewLetter> takeNewLetters() {
+    return machine.takeNewLetters();
+  }
+
+  /**
+   * A message of a dead-letter topic.
+   *
+   * @param timestampMillis the time at which it was stored
+   * @hidden
+   */
+  public record Letter(int partition, long sequence, long timestampMillis, Message message) {}
+
+  /** As {@link #read}, without the messages that an operator has resent or discarded. */
+  public List<Letter> waitingLetters(String topic, int partition, long from, int maxBytes) {
+    return machine.waitingLetters(topic, partition, from, maxBytes);
   }
 
   /** The topics that refuse new messages once they are full, because they have no subscriber. */
