@@ -1,9 +1,11 @@
 package io.quorate.cli;
 
+import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.Text;
 import io.quorate.core.status.ReportedComponent;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
 import java.util.List;
@@ -28,6 +30,61 @@ final class TopicCommands {
 
     ReportedComponent find(ClusterSession session) {
       return session.survey().find("bus", List.of("topics"), name);
+    }
+  }
+
+  /** Selects waiting dead letters, the oldest first. */
+  static final class Letters {
+    @Parameters(paramLabel = "TOPIC", description = "The dead-letter topic.")
+    private String topic;
+
+    @Option(names = "--id", paramLabel = "ID", split = ",", description = "As peek shows them.")
+    private List<String> ids = List.of();
+
+    @Option(names = "--group", paramLabel = "NAME", description = "Only those of this group.")
+    private Optional<String> group = Optional.empty();
+
+    @Option(names = "--limit", paramLabel = "COUNT", description = "The oldest ones; default all.")
+    private long limit = Long.MAX_VALUE;
+
+    String condition() {
+      return group.map(name -> " of group " + name).orElse("");
+    }
+
+    Report arguments(long most, boolean execute) {
+      return Report.of("topic", topic)
+          .with("ids", ids)
+          .with("group", group)
+          .with("limit", most)
+          .with("execute", execute);
+    }
+
+    /** Serves 0.4.0 alone, whose members would ignore the selection and take all letters. */
+    void requireSelection(Report plan, boolean knowsLimit) {
+      boolean selects =
+          !ids.isEmpty() || group.isPresent() || (!knowsLimit && limit != Long.MAX_VALUE);
+      if (selects && !plan.has("selects")) {
+        throw new RefusedException("letters can be selected once all members have run 0.5.0");
+      }
+    }
+
+    static void list(CommandOutput out, Report plan) {
+      if (plan.has("listed")) {
+        List<Report> listed = plan.reports("listed");
+        out.table("letters", listed, "ID,TIME,GROUP,KEY,CAUSE", row -> cells(row, ""));
+        if (plan.number("letters") > listed.size()) {
+          out.say("And " + (plan.number("letters") - listed.size()) + " more; see peek --limit.");
+        }
+      }
+    }
+
+    static List<?> cells(Report letter, String payload) {
+      return List.of(
+          letter.text("id"),
+          Instant.ofEpochSecond(letter.number("timeMillis") / 1_000),
+          letter.text("group"),
+          letter.text("key"),
+          payload + letter.text("reason"));
     }
   }
 
@@ -70,13 +127,16 @@ final class TopicCommands {
     @Parameters(paramLabel = "TOPIC", description = "The name of the topic.")
     private String topic;
 
-    @Option(names = "--from", paramLabel = "SEQUENCE", description = "Default: the newest ones.")
+    @Option(
+        names = "--from",
+        paramLabel = "SEQUENCE",
+        description = "Default: the newest, or waiting letters.")
     private Optional<Long> from = Optional.empty();
 
     @Option(
         names = "--limit",
         paramLabel = "COUNT",
-        description = "For each partition; default 10.")
+        description = "Letters, or messages of each partition; default 10.")
     private int limit = 10;
 
     Peek(CommandContext context) {
@@ -87,6 +147,22 @@ final class TopicCommands {
     public Integer call() {
       Report arguments = Report.of("topic", topic).with("from", from).with("limit", limit);
       Report page = session().act(bus.find(session()), "peek", arguments);
+      if (page.has("waiting")) {
+        out.table(
+            "entries",
+            page.reports("messages").stream().map(Peek::letter).toList(),
+            "ID,TIME,GROUP,KEY,PAYLOAD AND CAUSE",
+            row -> Letters.cells(row, CommandOutput.shown(row, "payload") + "  dead: "));
+      } else {
+        printMessages(page);
+      }
+      if (page.flag("more")) {
+        out.say("The other messages are too large to show them at once; see --from.");
+      }
+      return Main.DONE;
+    }
+
+    private void printMessages(Report page) {
       out.table(
           "entries",
           page.reports("messages").stream().map(Peek::row).toList(),
@@ -98,10 +174,13 @@ final class TopicCommands {
                   row.text("key"),
                   CommandOutput.shown(row, "payload")
                       + (row.has("reason") ? "  (dead: " + row.text("reason") + ")" : "")));
-      if (page.flag("more")) {
-        out.say("The other messages are too large to show them at once; see --from.");
-      }
-      return Main.DONE;
+    }
+
+    private static Report letter(Report message) {
+      return row(message)
+          .with("id", message.text("id"))
+          .with("timeMillis", message.number("timeMillis"))
+          .with("group", message.text("group"));
     }
 
     private static Report row(Report message) {
@@ -178,12 +257,7 @@ final class TopicCommands {
   @Command(name = "discard", description = "Mark dead letters as done, without delivering them.")
   static final class Discard extends CliCommand.Planned {
     @Mixin private final Bus bus = new Bus();
-
-    @Parameters(paramLabel = "TOPIC", description = "The dead-letter topic.")
-    private String topic;
-
-    @Option(names = "--limit", paramLabel = "COUNT", description = "The oldest ones; default all.")
-    private long limit = Long.MAX_VALUE;
+    @Mixin private final Letters letters = new Letters();
 
     Discard(CommandContext context) {
       super(context);
@@ -192,27 +266,31 @@ final class TopicCommands {
     @Override
     public Integer call() {
       ReportedComponent part = bus.find(session());
-      long count = discard(part, limit, false);
+      Report plan = discard(part, letters.limit, false);
+      letters.requireSelection(plan, true);
+      long count = plan.number("letters");
       if (count == 0) {
-        out.say(topic + " has no waiting dead letters.");
-      } else if (confirm("Discard " + UnitFormat.count(count, "letter") + " of " + topic + ".")) {
-        out.say("Done: " + UnitFormat.count(discard(part, count, true), "letter") + ".");
+        out.say(letters.topic + " has no waiting dead letters" + letters.condition() + ".");
+        return Main.DONE;
+      }
+      Letters.list(out, plan);
+      if (confirm("Discard " + UnitFormat.count(count, "letter") + " of " + letters.topic + ".")) {
+        long done = discard(part, count, true).number("letters");
+        out.say("Done: " + UnitFormat.count(done, "letter") + ".");
       }
       return Main.DONE;
     }
 
-    private long discard(ReportedComponent part, long most, boolean execute) {
-      Report arguments = Report.of("topic", topic).with("limit", most).with("execute", execute);
-      return session().act(part, "discard", arguments).number("letters");
+    private Report discard(ReportedComponent part, long most, boolean execute) {
+      Report arguments = letters.arguments(most, execute);
+      return session().await(session().begin(part, "discard", arguments, RESEND_TIMEOUT));
     }
   }
 
   @Command(name = "resend", description = "Return dead letters to the groups that failed.")
   static final class Resend extends CliCommand.Planned {
     @Mixin private final Bus bus = new Bus();
-
-    @Parameters(paramLabel = "TOPIC", description = "The dead-letter topic.")
-    private String topic;
+    @Mixin private final Letters letters = new Letters();
 
     Resend(CommandContext context) {
       super(context);
@@ -221,20 +299,26 @@ final class TopicCommands {
     @Override
     public Integer call() {
       ReportedComponent part = bus.find(session());
-      Report plan = resend(part, false);
+      Report plan = resend(part, letters.limit, false);
+      letters.requireSelection(plan, false);
       List<Report> targets = plan.reports("targets");
       if (targets.isEmpty()) {
-        out.say(topic + " has no dead letters that have not been sent again.");
-      } else if (confirm(
+        out.say(
+            "%s has no dead letters%s that have not been sent again."
+                .formatted(letters.topic, letters.condition()));
+        return Main.DONE;
+      }
+      Letters.list(out, plan);
+      if (confirm(
           "Publish " + text(targets) + " again. Only the groups that failed receive them.")) {
-        out.say("Done: " + text(resend(part, true).reports("targets")) + ".");
+        long planned = plan.has("letters") ? plan.number("letters") : letters.limit;
+        out.say("Done: " + text(resend(part, planned, true).reports("targets")) + ".");
       }
       return Main.DONE;
     }
 
-    private Report resend(ReportedComponent part, boolean execute) {
-      Report arguments = Report.of("topic", topic).with("execute", execute);
-      var sent = session().begin(part, "resend", arguments, RESEND_TIMEOUT);
+    private Report resend(ReportedComponent part, long most, boolean execute) {
+      var sent = session().begin(part, "resend", letters.arguments(most, execute), RESEND_TIMEOUT);
       while (!session().awaitFor(sent, Duration.ofSeconds(5))) {
         out.progress(execute ? "publishing" : "counting");
       }

@@ -85,7 +85,7 @@ class ThreadsAndFilesTest {
       bus.publish("failed", letterOf("gone", first)).join();
       assertThat(cluster.quorate("resend", "failed", "--execute").text(Main.UNKNOWN))
           .contains("there is no topic gone");
-      assertThat(cluster.quorate("resend", "failed").text()).startsWith("Publish 1 letter to gone");
+      assertThat(cluster.quorate("resend", "failed").text()).contains("Publish 1 letter to gone");
       assertThat(cluster.quorate("rewind", "orders", "other", "1h").text(Main.FAILED))
           .contains("there is no group \"other\"; the topic has [shipping]");
     }
@@ -134,6 +134,53 @@ class ThreadsAndFilesTest {
       Running.await(() -> !billed.isEmpty());
       assertThat(billed).containsExactly("mug");
       assertThat(cluster.quorate("doctor").text()).doesNotContain("dead letter");
+    }
+  }
+
+  @Test
+  void peek_and_plans_show_the_waiting_letters_which_can_be_selected() throws Exception {
+    try (Running cluster = new Running(directory, 1, 2).start(UnaryOperator.identity())) {
+      MessageBus bus = cluster.first().cluster().topics();
+      bus.create("orders", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)).join();
+      AtomicBoolean broken = new AtomicBoolean(true);
+      List<String> handled = new CopyOnWriteArrayList<>();
+      for (String text : List.of("pen", "junk", "mug")) {
+        bus.publish("orders", Message.of(text)).join();
+      }
+      String letters = "quorate-failed.orders";
+      for (String group : List.of("billing", "mail")) {
+        bus.subscribe(
+                "orders",
+                SubscribeOptions.group(group),
+                order -> {
+                  if (broken.get()) {
+                    order.reject("no price");
+                  } else {
+                    handled.add(group + " " + order.message().text());
+                  }
+                })
+            .join();
+        Running.await(() -> cluster.quorate("topics").text().contains(group + " (lag 0,"));
+      }
+
+      assertThat(cluster.quorate("discard", letters, "--id", "1,4", "--execute").text())
+          .containsPattern("1 +20\\S+Z +billing +no price")
+          .contains("Done: 2 letters.");
+      assertThat(cluster.quorate("peek", letters).text())
+          .containsSubsequence("billing", "pen", "billing", "mug", "mail", "pen", "mail", "mug")
+          .doesNotContain("junk");
+      assertThat(cluster.quorate("peek", letters, "--from", "0").text()).contains("junk");
+      assertThat(cluster.quorate("resend", letters, "--id", "1").text(Main.FAILED))
+          .contains("no waiting letters with ids [1]");
+      broken.set(false);
+      cluster.quorate("resend", letters, "--group", "mail", "--execute").text();
+
+      Running.await(() -> handled.size() == 2);
+      assertThat(handled).containsExactly("mail pen", "mail mug");
+      assertThat(cluster.quorate("peek", letters).text())
+          .contains("billing")
+          .doesNotContain("mail");
+      assertThat(cluster.quorate("doctor").text(Main.NO)).contains("holds 2 dead letters");
     }
   }
 
