@@ -21,10 +21,10 @@ import org.springframework.core.NestedRuntimeException;
 final class GuardFactory {
   private static final Duration MAX_BACKOFF = Duration.ofSeconds(1);
   private static final int MAX_BURST = 1_000_000;
+  private static final int MAX_RESERVE = 1_000_000;
 
   // As in RetryBudget.defaults.
   private static final int RETRIES_PER_SECOND = 1;
-  private static final int RETRY_RESERVE = 50;
 
   private final String name;
   private final Guard.Builder guard;
@@ -79,11 +79,15 @@ final class GuardFactory {
       throw new IllegalArgumentException(
           "budget-percent must be between 0 and 100, was " + settings.budgetPercent());
     }
+    if (settings.budgetReserve() < 1 || settings.budgetReserve() > MAX_RESERVE) {
+      throw new IllegalArgumentException(
+          "budget-reserve must be 1 to " + MAX_RESERVE + ", was " + settings.budgetReserve());
+    }
     guard.budget(
         RetryBudget.of(
             settings.budgetPercent() / 100,
             RETRIES_PER_SECOND,
-            RETRY_RESERVE,
+            settings.budgetReserve(),
             RealTime.clock().getAsLong()));
     Retry retry =
         Boolean.TRUE.equals(settings.idempotent())

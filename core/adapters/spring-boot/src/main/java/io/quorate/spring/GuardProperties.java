@@ -36,7 +36,8 @@ public record GuardProperties(
    *     sent are repeated. It has no default
    * @param backoff the upper bound of the first random wait, which doubles with each retry
    * @param maxBackoff the largest upper bound; 1 s by default, or {@code backoff} if that is longer
-   * @param budgetPercent the retries that are allowed for 100 calls, beyond a reserve of 50 retries
+   * @param budgetPercent the retries that are allowed for 100 calls, beyond the reserve
+   * @param budgetReserve the retries that the budget saves up, and begins with
    * @since 0.3.0
    */
   public record Retries(
@@ -44,7 +45,8 @@ public record GuardProperties(
       Boolean idempotent,
       @DefaultValue("5ms") Duration backoff,
       Duration maxBackoff,
-      @DefaultValue("10") double budgetPercent) {}
+      @DefaultValue("10") double budgetPercent,
+      @DefaultValue("50") int budgetReserve) {}
 
   /**
    * The circuit breaker of a guard.

@@ -11,9 +11,12 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 /**
  * Rolls back any transaction that a guard's time limit has interrupted, such as that of a bean
  * which the guarded method calls. A transaction that begins after the interrupt, for example to
- * record the failure, commits as usual.
+ * record the failure, commits as usual, unless it repeats the interrupted method through
+ * {@code @Retryable}.
  */
 final class LateCommitBlocker implements BeanPostProcessor {
+  private static final String SPRING_RETRY_CLASSES = "org[.]springframework[.](core[.])?retry[.].*";
+
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
     if (bean instanceof PlatformTransactionManager
@@ -33,21 +36,42 @@ final class LateCommitBlocker implements BeanPostProcessor {
           && TransactionSynchronizationManager.isSynchronizationActive()) {
         boolean beginsLate = attempt.isAbandoned();
         TransactionSynchronizationManager.registerSynchronization(
-            new CommitCheck(attempt, beginsLate, Thread.currentThread().isInterrupted()));
+            new CommitCheck(
+                attempt,
+                transaction.getTransactionName(),
+                beginsLate,
+                Thread.currentThread().isInterrupted()));
       }
     }
   }
 
   /** An interrupt that is pending when a transaction begins may still strike within it. */
-  private record CommitCheck(MethodAttempt attempt, boolean beganLate, boolean wasInterruptPending)
+  private record CommitCheck(
+      MethodAttempt attempt, String name, boolean beganLate, boolean wasInterruptPending)
       implements TransactionSynchronization {
     @Override
+    public void afterCompletion(int status) {
+      if (status != STATUS_COMMITTED && !name.isEmpty() && wasStruck()) {
+        attempt.interruptedTransactions.add(name);
+      }
+    }
+
+    /** A cleanup may use the interrupted method too. Spring has no API that shows a retry. */
+    private static boolean isRetry() {
+      return StackWalker.getInstance()
+          .walk(frames ->
+              frames.anyMatch(frame -> frame.getClassName().matches(SPRING_RETRY_CLASSES)));
+    }
+
+    private boolean wasStruck() {
+      return beganLate
+          ? wasInterruptPending && !Thread.currentThread().isInterrupted()
+          : attempt.isAbandoned();
+    }
+
+    @Override
     public void beforeCommit(boolean readOnly) {
-      boolean wasStruck =
-          beganLate
-              ? wasInterruptPending && !Thread.currentThread().isInterrupted()
-              : attempt.isAbandoned();
-      if (wasStruck) {
+      if (wasStruck() || (attempt.interruptedTransactions.contains(name) && isRetry())) {
         // After a TransactionException, Spring would assume that the commit itself has failed.
         throw new IllegalStateException(
             "the transaction is rolled back, because a guard has abandoned its attempt");

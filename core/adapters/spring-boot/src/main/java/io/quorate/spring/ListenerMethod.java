@@ -1,5 +1,6 @@
 package io.quorate.spring;
 
+import io.micrometer.observation.Observation;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.SubscribeOptions;
@@ -8,6 +9,7 @@ import io.quorate.core.pubsub.TypedTopic;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.lang.reflect.Type;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -19,6 +21,7 @@ import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.GenericTypeResolver;
 import org.springframework.core.KotlinDetector;
+import org.springframework.core.ResolvableType;
 import org.springframework.util.ReflectionUtils;
 
 /** One method with {@link TopicListener}. It is called through its bean's proxy. Thread-safe. */
@@ -27,7 +30,14 @@ final class ListenerMethod {
   private final Method invocable;
   private final TypedTopic<Object> topic;
   private final SubscribeOptions options;
+  private final Target target;
+  private final String topicName;
+  private final Type valueType;
+  private final String name;
+  private final TopicObservations observations;
   private final AtomicInteger running = new AtomicInteger();
+  private volatile boolean isPaused;
+  private volatile boolean isVirtual;
 
   /**
    * The annotated {@code method} of a {@code bean}, whose class without proxies is {@code type}.
@@ -47,13 +57,52 @@ final class ListenerMethod {
     this.bean = target.bean();
     this.invocable = invocable(method, bean);
     this.options = options;
-    this.topic =
-        topics.typed(
-            topic,
-            GenericTypeResolver.resolveType(method.getGenericParameterTypes()[0], target.type()));
+    this.target = target;
+    this.topicName = topic;
+    this.name = target.type().getSimpleName() + "." + method.getName();
+    this.observations = topics.observations();
+    this.valueType =
+        GenericTypeResolver.resolveType(method.getGenericParameterTypes()[0], target.type());
+    this.topic = topics.typed(topic, valueType);
     if (bean instanceof Advised proxy) {
       arrangeAdvice(target, proxy);
     }
+  }
+
+  /** Refuses a batch listener, since each of its messages would become a dead letter. */
+  void requireSingleValues(QuorateTopics topics) {
+    ResolvableType type = ResolvableType.forType(valueType);
+    Class<?> element =
+        (type.isArray() ? type.getComponentType() : type.asCollection().getGeneric()).resolve();
+    // Text and bytes can hold any message, also a list.
+    if (element != null
+        && element != String.class
+        && element != byte[].class
+        && topics.isUsedWith(topicName, element)) {
+      throw new IllegalStateException(
+          "%s: the messages of %s are single values; take one %s, and set concurrency for speed"
+              .formatted(target, topicName, element.getSimpleName()));
+    }
+  }
+
+  boolean has(String topic, String group) {
+    return topicName.equals(topic) && group().equals(group);
+  }
+
+  private String group() {
+    return options.group().orElse(TopicListener.EVERY_PROCESS);
+  }
+
+  boolean isPaused() {
+    return isPaused;
+  }
+
+  void setPaused(boolean paused) {
+    isPaused = paused;
+  }
+
+  void useVirtualThreads() {
+    isVirtual = true;
   }
 
   private static void requireSignature(Method method) {
@@ -119,6 +168,9 @@ final class ListenerMethod {
   }
 
   CompletableFuture<Subscription> subscribe() {
+    if (isBlocking() && isVirtual) {
+      return topic.subscribeAsync(options, this::runOnVirtualThread);
+    }
     return isBlocking()
         ? topic.subscribe(options, this::run)
         : topic.subscribeAsync(options, this::runAsync);
@@ -130,25 +182,52 @@ final class ListenerMethod {
   }
 
   private void run(Object value, Delivery delivery) throws IllegalAccessException {
+    Observation observation = observations.begin(delivery, group(), name);
     running.incrementAndGet();
-    try {
+    try (Observation.Scope _ = observation.openScope()) {
       invoke(value, delivery);
+    } catch (Throwable e) {
+      observation.error(e);
+      throw e;
     } finally {
       running.decrementAndGet();
+      observation.stop();
     }
+  }
+
+  private CompletionStage<?> runOnVirtualThread(Object value, Delivery delivery) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    Thread.ofVirtual()
+        .name("listener-" + name)
+        .start(() -> {
+          try {
+            run(value, delivery);
+            done.complete(null);
+          } catch (Throwable e) {
+            done.completeExceptionally(e);
+          }
+        });
+    return done;
   }
 
   private CompletionStage<?> runAsync(Object value, Delivery delivery)
       throws IllegalAccessException {
+    Observation observation = observations.begin(delivery, group(), name);
     running.incrementAndGet();
-    try {
-      CompletionStage<?> work = start(value, delivery);
-      running.incrementAndGet();
-      work.whenComplete((result, failure) -> running.decrementAndGet());
-      return work;
-    } finally {
-      running.decrementAndGet();
+    CompletionStage<?> work;
+    try (Observation.Scope _ = observation.openScope()) {
+      work = start(value, delivery);
+    } catch (Throwable e) {
+      end(observation, e);
+      throw e;
     }
+    work.whenComplete((_, failure) -> end(observation, failure));
+    return work;
+  }
+
+  private void end(Observation observation, Throwable failure) {
+    running.decrementAndGet();
+    TopicObservations.stop(observation, failure);
   }
 
   private CompletionStage<?> start(Object value, Delivery delivery) throws IllegalAccessException {

@@ -1,11 +1,13 @@
 package io.quorate.spring;
 
+import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,6 +54,9 @@ final class ListenerMethodFinder {
           throw new IllegalStateException(target + ": " + e.getMessage(), e);
         }
       }
+    }
+    for (ListenerMethod listener : found) {
+      listener.requireSingleValues(topics);
     }
     return found;
   }
@@ -104,6 +109,7 @@ final class ListenerMethodFinder {
         SubscribeOptions.defaults().withConcurrency(Integer.parseInt(concurrency));
     // Fewer credits would limit the concurrency.
     options = options.withCredits(Math.max(options.credits(), options.concurrency()));
+    options = withStart(options, annotation).withRejectOn(List.of(annotation.rejectOn()));
     if (!group.equals(TopicListener.EVERY_PROCESS)) {
       options = options.withGroup(group);
       ListenerMethod.Target other = members.put(new Membership(topic, group), target);
@@ -113,6 +119,32 @@ final class ListenerMethodFinder {
                 .formatted(other, group, topic));
       }
     }
-    return new ListenerMethod(target, topics, topic, options);
+    boolean isVirtual =
+        settings.getProperty("spring.threads.virtual.enabled", Boolean.class, false);
+    ListenerMethod listener = new ListenerMethod(target, topics, topic, options);
+    if (isVirtual) {
+      listener.useVirtualThreads();
+    }
+    listener.setPaused(!startsByItself(annotation));
+    return listener;
+  }
+
+  private SubscribeOptions withStart(SubscribeOptions options, TopicListener annotation) {
+    String start = settings.resolveRequiredPlaceholders(annotation.start()).strip();
+    return switch (start.toLowerCase(Locale.ROOT)) {
+      case "" -> options;
+      case "earliest" -> options.withStart(StartPosition.EARLIEST);
+      case "latest" -> options.withStart(StartPosition.LATEST);
+      default ->
+          throw new IllegalArgumentException("start must be earliest or latest, was " + start);
+    };
+  }
+
+  private boolean startsByItself(TopicListener annotation) {
+    String value = settings.resolveRequiredPlaceholders(annotation.autoStartup()).strip();
+    if (!value.matches("(?i)true|false")) {
+      throw new IllegalArgumentException("autoStartup must be true or false, was " + value);
+    }
+    return Boolean.parseBoolean(value);
   }
 }

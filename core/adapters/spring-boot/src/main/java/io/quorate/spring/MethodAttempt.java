@@ -3,7 +3,9 @@ package io.quorate.spring;
 import io.quorate.resilience.Attempt;
 import io.quorate.resilience.judge.AttemptControl;
 import io.quorate.resilience.judge.DiscardedResultCloser;
+import java.util.HashSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -35,6 +37,9 @@ final class MethodAttempt {
 
   /** The open declarative transactions that have begun within this attempt. */
   int ownTransactions;
+
+  /** The names of the transactions that were rolled back when this attempt was abandoned. */
+  final Set<String> interruptedTransactions = new HashSet<>();
 
   MethodAttempt(MethodCall call, Attempt attempt) {
     this.call = call;

@@ -288,6 +288,11 @@ public class QuorateAutoConfiguration {
   }
 
   @Bean
+  TopicListeners quorateTopicListeners(TopicLifecycle lifecycle) {
+    return new TopicListeners(lifecycle);
+  }
+
+  @Bean
   @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
   static GuardedMethodRegistry quorateGuardedMethods(ListableBeanFactory beans) {
     return new GuardedMethodRegistry(beans);

@@ -1,5 +1,6 @@
 package io.quorate.spring;
 
+import io.micrometer.observation.ObservationRegistry;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TypedTopic;
@@ -7,10 +8,12 @@ import java.lang.reflect.Type;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.ConcurrentHashMap;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.ParameterizedTypeReference;
+import org.springframework.core.ResolvableType;
 import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
 
@@ -31,11 +34,18 @@ public final class QuorateTopics {
   private final SortedMap<String, TopicDeclaration> declared;
   private final Map<Key, TypedTopic<?>> typed = new ConcurrentHashMap<>();
 
+  private final TopicObservations observations;
+
   /** Null without topics, so that the application starts no node. */
   private final MessageBus bus;
 
   QuorateTopics(Environment settings, ConfigurableListableBeanFactory beans) {
     this.beans = beans;
+    this.observations =
+        new TopicObservations(() ->
+            beans
+                .getBeanProvider(ObservationRegistry.class)
+                .getIfUnique(() -> ObservationRegistry.NOOP));
     this.declared = TopicDeclaration.bind(settings);
     this.bus = declared.isEmpty() ? null : beans.getBean(MessageBus.class);
     if (bus != null) {
@@ -77,11 +87,28 @@ public final class QuorateTopics {
     TypedTopic<?> known = typed.get(key);
     if (known == null) {
       // Outside the map's lock, since Spring may create the codec now.
-      Codec<?> codec = TopicCodecResolver.resolve(topic, key.type(), beans);
-      known = TypedTopic.of(bus, name, codec);
+      known = open(topic, key.type());
       typed.put(key, known);
     }
     return (TypedTopic<T>) known;
+  }
+
+  private TypedTopic<?> open(TopicDeclaration topic, Type type) {
+    ResolvableType value = ResolvableType.forType(type);
+    if (value.toClass() == Optional.class && topic.options().retention().compacted()) {
+      return open(topic, value.getGeneric(0).getType()).withDeletions();
+    }
+    Codec<?> codec = TopicCodecResolver.resolve(topic, type, beans);
+    return TypedTopic.of(observations.observe(bus), topic.name(), codec);
+  }
+
+  /** Returns whether the application uses topic {@code name} with values of {@code type}. */
+  boolean isUsedWith(String name, Type type) {
+    return typed.containsKey(new Key(name, type));
+  }
+
+  TopicObservations observations() {
+    return observations;
   }
 
   Collection<TopicDeclaration> all() {

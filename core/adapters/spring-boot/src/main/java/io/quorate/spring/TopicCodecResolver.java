@@ -3,7 +3,6 @@ package io.quorate.spring;
 import io.quorate.core.codec.Codec;
 import io.quorate.jackson.JsonCodec;
 import java.lang.reflect.Type;
-import java.util.Optional;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.ResolvableType;
@@ -20,10 +19,7 @@ final class TopicCodecResolver {
   /** Throws an {@link IllegalArgumentException} with the remedy if no codec fits {@code type}. */
   static Codec<?> resolve(TopicDeclaration topic, Type type, BeanFactory beans) {
     String key = TopicDeclaration.keyOf(topic.name()) + ".codec";
-    ResolvableType value = ResolvableType.forType(type);
-    if (value.toClass() == Optional.class && topic.options().retention().compacted()) {
-      return new DeletionCodec<>(resolve(topic, value.getGeneric(0).getType(), beans));
-    } else if (topic.codec().isPresent()) {
+    if (topic.codec().isPresent()) {
       return named(key, topic.codec().get(), type, beans);
     } else if (type.equals(String.class)) {
       return Codec.STRING;

@@ -90,6 +90,26 @@ final class TopicLifecycle implements SmartLifecycle, SmartInitializingSingleton
         });
   }
 
+  CompletableFuture<Void> setPaused(String topic, String group, boolean paused) {
+    List<ListenerMethod> found = listeners.stream().filter(it -> it.has(topic, group)).toList();
+    if (found.isEmpty()) {
+      throw new IllegalArgumentException(
+          "no @TopicListener has the topic %s and the group %s".formatted(topic, group));
+    }
+    found.forEach(listener -> listener.setPaused(paused));
+    Run current = run;
+    if (current == null) {
+      return CompletableFuture.allOf();
+    }
+    return CompletableFuture.allOf(
+        found.stream()
+            .map(listener ->
+                paused
+                    ? current.startup().pause(listener, drainTimeout)
+                    : current.started().thenCompose(_ -> current.startup().resume(listener)))
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
   /** Returns whether the start or a listener has failed for good. */
   boolean hasFailed() {
     Run current = run;

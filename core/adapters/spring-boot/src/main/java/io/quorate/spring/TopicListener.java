@@ -15,7 +15,7 @@ import java.lang.annotation.Target;
  * is delivered again, so the method must tolerate repeats.
  *
  * <p>Deliveries begin when the node is ready. At shutdown, they finish before other beans stop. All
- * attributes may contain placeholders such as {@code ${orders.threads}}.
+ * texts may contain placeholders such as {@code ${orders.threads}}.
  *
  * @since 0.4.0
  */
@@ -29,9 +29,31 @@ public @interface TopicListener {
   /** The name of the topic. */
   String topic();
 
-  /** The consumer group, whose members share the messages. It begins with the oldest message. */
+  /** The consumer group, whose members share the messages. */
   String group();
 
   /** The most messages that this process handles at once, never two of one key; 1 to 1,024. */
   String concurrency() default "1";
+
+  /**
+   * The first message of a new group: {@code earliest} or {@code latest}. By default a group begins
+   * with the oldest message, and {@link #EVERY_PROCESS} with the next one.
+   *
+   * @since 0.5.0
+   */
+  String start() default "";
+
+  /**
+   * The exceptions, with their subclasses, that make a message a dead letter at once.
+   *
+   * @since 0.5.0
+   */
+  Class<? extends Throwable>[] rejectOn() default {};
+
+  /**
+   * With {@code false}, the listener is paused until {@link TopicListeners#resume}.
+   *
+   * @since 0.5.0
+   */
+  String autoStartup() default "true";
 }

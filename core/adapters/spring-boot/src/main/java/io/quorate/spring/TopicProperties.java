@@ -18,7 +18,8 @@ import org.springframework.util.unit.DataSize;
  * @param maxAge the time for which a message is kept; 7 days by default
  * @param overflow the handling of a full partition; only {@code memory} topics drop by default
  * @param maxMessageSize the size of the largest message; 1MB by default
- * @param maxDeliveries the failures after which a message becomes a dead letter; 5 by default
+ * @param maxDeliveries the failures after which a message becomes a dead letter; by default 5, or
+ *     20 if the listener throws
  * @param deadLetterTopic the topic for dead letters; {@code quorate-failed.NAME} by default
  * @param codec the name of a {@code Codec} bean; by default, values other than {@code String} and
  *     {@code byte[]} are JSON

@@ -10,12 +10,15 @@ import io.quorate.core.pubsub.TopicOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,8 +41,12 @@ final class TopicStartup {
   private final MessageBus bus;
   private final NodeAdminHolder admin;
 
-  /** The latest attempt of each listener. Guarded by this, as is {@link #stopped}. */
-  private final List<CompletableFuture<Subscription>> subscriptions = new ArrayList<>();
+  /** The latest attempt of each listener. Guarded by this, as are the next two fields. */
+  private final Map<ListenerMethod, CompletableFuture<Subscription>> subscriptions =
+      new LinkedHashMap<>();
+
+  /** The drain of each listener's latest pause. */
+  private final Map<ListenerMethod, CompletableFuture<Void>> pauses = new LinkedHashMap<>();
 
   private boolean stopped;
   private volatile String obstacle = "the topics are not reachable yet";
@@ -62,7 +69,7 @@ final class TopicStartup {
       steps = steps.thenCompose(done -> repeat(this::requireReadyNode));
     }
     for (ListenerMethod listener : listeners) {
-      steps = steps.thenCompose(done -> repeat(() -> subscribe(listener)));
+      steps = steps.thenCompose(done -> resume(listener));
     }
     return steps;
   }
@@ -75,7 +82,7 @@ final class TopicStartup {
   /** Returns whether the bus has ended the subscription of a listener. */
   synchronized boolean hasLostListener() {
     return !stopped
-        && subscriptions.stream()
+        && subscriptions.values().stream()
             .filter(each -> each.isDone() && !each.isCompletedExceptionally())
             .anyMatch(each -> !each.join().isOpen());
   }
@@ -130,10 +137,30 @@ final class TopicStartup {
 
   /** Called under the lock. A failed attempt has left no subscription. */
   private CompletableFuture<?> subscribe(ListenerMethod listener) {
-    subscriptions.removeIf(CompletableFuture::isCompletedExceptionally);
-    CompletableFuture<Subscription> subscription = listener.subscribe();
-    subscriptions.add(subscription);
-    return subscription;
+    subscriptions.values().removeIf(CompletableFuture::isCompletedExceptionally);
+    return listener.isPaused()
+        ? CompletableFuture.allOf()
+        : subscriptions.computeIfAbsent(listener, ListenerMethod::subscribe);
+  }
+
+  /** Subscribes {@code listener} unless it is paused, after the calls from before its pause. */
+  synchronized CompletableFuture<Void> resume(ListenerMethod listener) {
+    return pauses
+        .getOrDefault(listener, CompletableFuture.allOf())
+        .exceptionally(_ -> null)
+        .thenCompose(_ -> repeat(() -> subscribe(listener)));
+  }
+
+  synchronized CompletableFuture<Void> pause(ListenerMethod listener, Duration timeout) {
+    CompletableFuture<Subscription> subscription = subscriptions.remove(listener);
+    if (subscription != null) {
+      pauses.put(
+          listener,
+          subscription
+              .exceptionally(_ -> null)
+              .thenCompose(open -> open == null ? CompletableFuture.allOf() : open.drain(timeout)));
+    }
+    return pauses.getOrDefault(listener, CompletableFuture.allOf()).copy();
   }
 
   private CompletableFuture<Void> repeat(Supplier<CompletableFuture<?>> step) {
@@ -174,15 +201,18 @@ final class TopicStartup {
    */
   CompletableFuture<Void> drain(List<ListenerMethod> listeners, Duration timeout) {
     List<CompletableFuture<Subscription>> begun;
+    List<CompletableFuture<Void>> pausing;
     synchronized (this) {
       stopped = true;
-      subscriptions.removeIf(CompletableFuture::isCompletedExceptionally);
-      begun = List.copyOf(subscriptions);
+      subscriptions.values().removeIf(CompletableFuture::isCompletedExceptionally);
+      begun = List.copyOf(subscriptions.values());
+      pausing = pauses.values().stream().filter(each -> !each.isDone()).toList();
     }
     CompletableFuture<Void> drained =
         CompletableFuture.allOf(
-            begun.stream()
-                .map(subscription -> subscription.thenCompose(open -> open.drain(timeout)))
+            Stream.concat(
+                    begun.stream().map(each -> each.thenCompose(open -> open.drain(timeout))),
+                    pausing.stream())
                 .toArray(CompletableFuture<?>[]::new));
     failWhenIdle(drained, listeners, IDLE_PAUSES);
     return drained;

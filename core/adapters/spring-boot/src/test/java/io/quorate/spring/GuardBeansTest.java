@@ -276,4 +276,21 @@ class GuardBeansTest {
                   assertThat(guard.stats().retriesRefused() == 0).isEqualTo(retriesAll);
                 }));
   }
+
+  @Test
+  void so_does_its_reserve() {
+    application(
+            "retry.idempotent=true",
+            "retry.backoff=1us",
+            "retry.budget-percent=0",
+            "retry.budget-reserve=500")
+        .withBean("client", Ranker.class)
+        .run(context -> {
+          for (int call = 0; call < 500; call++) {
+            context.getBean(Ranker.class).call(failingOnce(() -> "ranked"));
+          }
+          Guard guard = context.getBean(QuorateGuards.class).get("ranker");
+          assertThat(guard.stats().retriesRefused()).isZero();
+        });
+  }
 }

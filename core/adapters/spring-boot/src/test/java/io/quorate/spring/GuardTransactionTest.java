@@ -31,6 +31,8 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabase;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
+import org.springframework.resilience.annotation.EnableResilientMethods;
+import org.springframework.resilience.annotation.Retryable;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.transaction.TransactionDefinition;
@@ -182,6 +184,34 @@ class GuardTransactionTest {
     insert("half");
     new CountDownLatch(1).await();
     return "never";
+  }
+
+  @Configuration
+  @EnableResilientMethods
+  static class SpringRetries {}
+
+  static class Ledger {
+    @Retryable(delay = 1)
+    @Transactional
+    public String book(Callable<String> work) throws Exception {
+      return work.call();
+    }
+  }
+
+  @Test
+  void a_nested_retry_of_an_interrupted_transaction_commits_nothing() {
+    orders("timeout=2s", "retry.attempts=1")
+        .withUserConfiguration(SpringRetries.class)
+        .withBean(Ledger.class)
+        .run(context -> {
+          Ledger ledger = context.getBean(Ledger.class);
+          Callable<String> slowOnce =
+              () -> attempts.incrementAndGet() == 1 ? insertAndHang() : insert("repeated");
+
+          assertThat(context.getBean(Orders.class).withoutTransaction(() -> ledger.book(slowOnce)))
+              .isEqualTo("fallback");
+          assertThat(rows()).isEmpty();
+        });
   }
 
   @Test

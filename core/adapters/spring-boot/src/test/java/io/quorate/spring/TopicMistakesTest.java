@@ -129,6 +129,22 @@ class TopicMistakesTest {
     void handle(String order) {}
   }
 
+  static class Batches {
+    record Order(String id) {}
+
+    Batches(QuorateTopics topics) {
+      topics.get("orders", Order.class);
+    }
+
+    @TopicListener(topic = "orders", group = "books")
+    void handle(List<Order> orders) {}
+  }
+
+  static class OtherStart {
+    @TopicListener(topic = "orders", group = "books", start = "now")
+    void handle(String order) {}
+  }
+
   static List<Arguments> listeners() {
     return List.of(
         Arguments.of(Undeclared.class, "declare it with quorate.topics.order.kind: durable"),
@@ -142,6 +158,8 @@ class TopicMistakesTest {
         Arguments.of(WithoutGroup.class, "group must"),
         Arguments.of(OtherType.class, "the bean cents, which is no Codec<java.lang.String>"),
         Arguments.of(WithoutCodec.class, "quorate.topics.mails.codec must name a Codec bean"),
+        Arguments.of(Batches.class, "the messages of orders are single values; take one Order"),
+        Arguments.of(OtherStart.class, "start must be earliest or latest, was now"),
         Arguments.of(Prototype.class, "must be a singleton"));
   }
 
