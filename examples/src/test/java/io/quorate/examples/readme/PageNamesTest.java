@@ -31,7 +31,6 @@ class PageNamesTest {
           "lockAtLeastFor",
           "lockAtMostFor",
           "mavenLocal",
-          "nn.MultiheadAttention",
           "replaceConfiguration",
           "serverAuth",
           "trainParam");
