@@ -159,7 +159,8 @@ class KafkaOperationsTest {
                 Admin.class.getClassLoader(),
                 new Class<?>[] {Admin.class},
                 (proxy, method, arguments) -> {
-                  if (method.getName().equals("createTopics")) {
+                  // Calls with options only validate.
+                  if (method.getName().equals("createTopics") && arguments.length == 1) {
                     ((Collection<?>) arguments[0])
                         .forEach(topic -> replicas.add(((NewTopic) topic).replicationFactor()));
                   }
