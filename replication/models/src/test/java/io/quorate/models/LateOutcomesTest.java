@@ -214,6 +214,27 @@ class LateOutcomesTest {
     assertThat(OutcomeJudge.objection(tally, 3_601)).isPresent();
   }
 
+  private static Optional<String> objectionToRatings(int lowestOfNew) {
+    SplittableRandom random = new SplittableRandom(1);
+    EvenSplit split = new EvenSplit();
+    for (int i = 0; i < 6_000; i++) {
+      boolean isNew = random.nextBoolean();
+      String version = isNew ? "new" : "old";
+      if (random.nextDouble() < (isNew ? 0.2 : 0.4)) {
+        split.report(version, (isNew ? lowestOfNew : 3) + random.nextInt(3), 0, 0);
+      } else {
+        split.recorder.answered(split.recorder.receipt(50, version, "", 0).orElseThrow());
+      }
+    }
+    return OutcomeJudge.objection(split.recorder.take().orElseThrow(), 1);
+  }
+
+  @Test
+  void immediate_ratings_are_judged_at_once_even_if_fewer_users_rate_the_new_version() {
+    assertThat(objectionToRatings(2)).isPresent();
+    assertThat(objectionToRatings(3)).as("control: equal ratings").isEmpty();
+  }
+
   @Test
   void the_sums_of_a_year_keep_their_total_in_a_bounded_number_of_cells() {
     EvenSplit split = new EvenSplit();

@@ -23,7 +23,8 @@ import java.util.stream.Stream;
  * usual delay of both versions. A delay shows only when its outcomes arrive. Until then, they are
  * missing from the version's share of reported answers, and are assumed to be in its favour. The
  * wait ends early if even the most favourable outcomes of all unreported answers would leave a
- * loss, since delays with a long tail would otherwise outlast a probation.
+ * loss, since delays with a long tail would otherwise outlast a probation. If outcomes
+ * come at once or not at all in both versions, as ratings do, the missing ones are not awaited.
  */
 public final class OutcomeJudge {
   private static final double ODDS = 1_000;
@@ -131,6 +132,9 @@ public final class OutcomeJudge {
   public static Optional<String> objection(OutcomeTally tally, long nowSeconds) {
     long delaySeconds = usualDelaySeconds(tally);
     OutcomeSample mature = new OutcomeSample(tally, nowSeconds - delaySeconds);
+    if (delaySeconds == 0 && mature.hasOptionalOutcomes()) {
+      return objection(mature, (_, _) -> 0);
+    }
     OutcomeSample old =
         new OutcomeSample(tally, nowSeconds - Math.max(LAST_SECONDS, LAST_DELAYS * delaySeconds));
     OutcomeSample young = new OutcomeSample(tally, nowSeconds - delaySeconds / 2);

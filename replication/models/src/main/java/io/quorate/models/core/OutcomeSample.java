@@ -4,11 +4,15 @@ import io.quorate.models.core.OutcomeTally.Sum;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** The sums of a trial's answers from before some time. Immutable. */
 final class OutcomeSample {
   /** Standard errors beyond which two shares of reported answers differ. */
   private static final double DIFFERENT = 2;
+
+  /** A larger share of answers without an outcome is more than a few lost reports. */
+  private static final double OPTIONAL = 0.1;
 
   private final OutcomeTally tally;
 
@@ -29,6 +33,14 @@ final class OutcomeSample {
 
   boolean isEmpty() {
     return Arrays.stream(sums).allMatch(sum -> sum.count() == 0);
+  }
+
+  /** Returns whether both versions have many answers without an outcome. */
+  boolean hasOptionalOutcomes() {
+    return Stream.of(true, false)
+        .map(isOnTrial -> pooled(OutcomeTally.LAST_STEP + 1, isOnTrial))
+        .map(groups -> groups.stream().reduce(Sum.ZERO, Sum::plus))
+        .allMatch(all -> all.answers() > 0 && unreportedShare(all) > OPTIONAL);
   }
 
   /** The sums of all groups in one step of one version. */
