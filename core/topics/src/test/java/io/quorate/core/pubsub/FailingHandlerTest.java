@@ -125,6 +125,40 @@ class FailingHandlerTest {
   }
 
   @ParameterizedTest
+  @EnumSource(Overflow.class)
+  void a_bad_message_becomes_a_dead_letter_before_its_partition_overflows(Overflow overflow) {
+    TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(1_000));
+    await(bus.create("jobs", small.withPartitions(1).withOverflow(overflow)));
+    await(
+        bus.subscribe(
+            "jobs", GROUP, job -> done.add("good " + Integer.parseInt(job.message().text()))));
+
+    publish("bad", "no number");
+    publish("bad", "-1");
+    for (int i = 0; i < 1_500; i++) {
+      publish("order " + i, "" + i);
+      sim.run(Duration.ofMillis(100));
+    }
+
+    assertThat(done.size()).isEqualTo(1_501);
+    assertThat(letters()).isOne();
+  }
+
+  @Test
+  void an_outage_that_fills_a_partition_makes_no_dead_letter() {
+    TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(100));
+    await(bus.create("jobs", small.withPartitions(1)));
+    start(GROUP, _ -> CompletableFuture.failedFuture(new IOException("no database")));
+
+    for (int second = 0; second < 300; second++) {
+      publish("order " + second, "paid");
+      sim.run(Duration.ofSeconds(1));
+    }
+
+    assertThat(letters()).isZero();
+  }
+
+  @ParameterizedTest
   @ValueSource(ints = {1, 3, 5, 7})
   void only_the_default_limit_gives_exceptions_more_deliveries(int limit) {
     await(

@@ -484,13 +484,27 @@ final class BrokerTopic {
    */
   private boolean fitsBacklog(PartitionLog log, EncodedMessage message) {
     Retention limits = options.retention();
-    int messages =
-        limits.maxMessages() == DEFAULTS.maxMessages() ? BACKLOG_MESSAGES : limits.maxMessages();
-    long bytes = limits.maxBytes() == DEFAULTS.maxBytes() ? BACKLOG_BYTES : limits.maxBytes();
     return turn.upgraded
         && !limits.compacted()
-        && log.count() < messages
-        && log.bytes() + message.sizeBytes() <= bytes;
+        && log.count() < mostMessages()
+        && log.bytes() + message.sizeBytes() <= mostBytes();
+  }
+
+  private int mostMessages() {
+    int limit = options.retention().maxMessages();
+    return keepsUnsettled() && limit == DEFAULTS.maxMessages() ? BACKLOG_MESSAGES : limit;
+  }
+
+  private long mostBytes() {
+    long limit = options.retention().maxBytes();
+    return keepsUnsettled() && limit == DEFAULTS.maxBytes() ? BACKLOG_BYTES : limit;
+  }
+
+  /** Returns whether {@code log} is nearly full, and {@code sequence} is in its oldest quarter. */
+  boolean needsRoomOf(PartitionLog log, long sequence) {
+    return !log.isCompacted()
+        && (log.count() / 3 >= mostMessages() / 4 || log.bytes() / 3 >= mostBytes() / 4)
+        && sequence - log.start() < log.count() / 4;
   }
 
   private boolean keepsUnsettled() {

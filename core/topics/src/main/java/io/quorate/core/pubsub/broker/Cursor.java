@@ -252,6 +252,12 @@ final class Cursor extends Timed {
 
   /** Hands out messages until there are none, or no credits. */
   void pump() {
+    if (deadlines.delayedCount() > 0) {
+      Unsettled oldest = unsettled.get(unsettled.firstKey());
+      if (oldest.state == State.DELAYED && isInTheWay(oldest)) {
+        move(oldest, State.READY, NEVER);
+      }
+    }
     if (owner != null) {
       backlogs.release();
     }
@@ -587,11 +593,23 @@ final class Cursor extends Timed {
       Duration first = Duration.ofMillis(message.retryDelayMillis);
       delayMillis = RetryBackoff.doubled(first, ++message.exceptions).toMillis();
     }
-    if (attemptsLeft(message) <= 0) {
+    if (attemptsLeft(message) <= 0 || isInTheWay(message)) {
       giveUp(message, reason);
     } else {
       putBack(message, delayMillis);
     }
+  }
+
+  /**
+   * Returns whether {@code message} loses its deliveries beyond the topic's limit. The partition
+   * would soon drop it, or refuse publishers for it, although nine tenths of the later messages
+   * are settled.
+   */
+  private boolean isInTheWay(Unsettled message) {
+    return message.failures >= topic.options.redelivery().maxDeliveries()
+        && message.failures < mostDeliveries()
+        && topic.needsRoomOf(log, message.sequence)
+        && 10 * (unsettled.size() + backlogs.count()) < next - message.sequence;
   }
 
   private int mostDeliveries() {
