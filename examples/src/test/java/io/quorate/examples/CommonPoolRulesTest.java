@@ -36,8 +36,8 @@ class CommonPoolRulesTest {
       Pattern.compile(
           "java\\.util\\.concurrent\\.Complet(ableFuture|ionStage)\\.(\\w+Async|delayedExecutor)");
 
-  /** The JDK has no blocking call that accepts push promises. */
-  private static final String PERMITTED = "io.quorate.clients.HttpSender.sendWithPushes";
+  /** No blocking call accepts push promises, and a wrapped client needs its caller's thread. */
+  private static final String PERMITTED = "io.quorate.clients.HttpSender.sendFromThisThread";
 
   @Test
   void no_module_uses_the_common_pool() throws IOException {

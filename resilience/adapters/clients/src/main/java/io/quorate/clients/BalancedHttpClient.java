@@ -88,8 +88,7 @@ public final class BalancedHttpClient extends HttpClient {
                       .build();
               HttpSender sender =
                   new HttpSender(client, moved, abort -> attempt.onCancel(abort::run));
-              CompletableFuture<HttpResponse<T>> sent =
-                  pushes == null ? sender.send(handler) : sender.sendWithPushes(handler, pushes);
+              CompletableFuture<HttpResponse<T>> sent = sender.send(handler, pushes);
               CompletableFuture<HttpResponse<T>> judged = new CompletableFuture<>();
               sent.thenAccept(
                       response -> {

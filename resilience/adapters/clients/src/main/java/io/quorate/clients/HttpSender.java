@@ -15,7 +15,28 @@ import java.util.function.Consumer;
  * @param onCancel receives the action that aborts the request
  */
 record HttpSender(HttpClient client, HttpRequest request, Consumer<Runnable> onCancel) {
-  <T> CompletableFuture<HttpResponse<T>> send(HttpResponse.BodyHandler<T> handler) {
+  /**
+   * Calls {@code sendAsync} after all for push promises, which {@code send} does not accept, and
+   * for an application's own client, which may read the calling thread's trace or credentials.
+   *
+   * @param pushes null if push promises are rejected
+   */
+  <T> CompletableFuture<HttpResponse<T>> send(
+      HttpResponse.BodyHandler<T> handler, HttpResponse.PushPromiseHandler<T> pushes) {
+    return pushes == null && client.getClass().getModule() == HttpClient.class.getModule()
+        ? sendOnVirtualThread(handler)
+        : sendFromThisThread(handler, pushes);
+  }
+
+  private <T> CompletableFuture<HttpResponse<T>> sendFromThisThread(
+      HttpResponse.BodyHandler<T> handler, HttpResponse.PushPromiseHandler<T> pushes) {
+    CompletableFuture<HttpResponse<T>> sent = client.sendAsync(request, handler, pushes);
+    onCancel.accept(() -> sent.cancel(true));
+    return sent;
+  }
+
+  private <T> CompletableFuture<HttpResponse<T>> sendOnVirtualThread(
+      HttpResponse.BodyHandler<T> handler) {
     CompletableFuture<HttpResponse<T>> sent = new CompletableFuture<>();
     Thread thread =
         Thread.startVirtualThread(() -> {
@@ -28,14 +49,6 @@ record HttpSender(HttpClient client, HttpRequest request, Consumer<Runnable> onC
           }
         });
     onCancel.accept(thread::interrupt);
-    return sent;
-  }
-
-  /** Needs the common pool, since {@code send} accepts no push promises. */
-  <T> CompletableFuture<HttpResponse<T>> sendWithPushes(
-      HttpResponse.BodyHandler<T> handler, HttpResponse.PushPromiseHandler<T> pushes) {
-    CompletableFuture<HttpResponse<T>> sent = client.sendAsync(request, handler, pushes);
-    onCancel.accept(() -> sent.cancel(true));
     return sent;
   }
 }
