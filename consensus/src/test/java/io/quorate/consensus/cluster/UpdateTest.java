@@ -18,6 +18,7 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -51,6 +52,17 @@ class UpdateTest {
 
     assertThat(nodes.price("a", "sold")).isEqualTo(90);
     assertThat(nodes.await(nodes.files("a").get("log")).orElseThrow().value()).hasSize(90);
+  }
+
+  @Test
+  @Tag("slow")
+  void a_burst_of_updates_of_distinct_keys_does_not_overload_the_leader() {
+    ConsistentStore<String, Long> prices = nodes.prices(nodes.follower());
+    List<CompletableFuture<Versioned<Long>>> updates =
+        IntStream.range(0, 20_000).mapToObj(i -> prices.update("item " + i, _ -> 1L)).toList();
+
+    assertThat(updates.stream().mapToLong(update -> nodes.await(update).value()).sum())
+        .isEqualTo(20_000);
   }
 
   @Test

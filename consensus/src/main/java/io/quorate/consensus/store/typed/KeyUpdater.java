@@ -10,12 +10,14 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.SequencedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -31,6 +33,9 @@ public final class KeyUpdater {
   private static final long TIMEOUT_SECONDS = 30;
   private static final int MAX_COMBINED = 1_024;
 
+  /** Further keys wait here, so that a burst of updates does not overload the leader. */
+  private static final int MAX_ATTEMPTS = 2_048;
+
   /** The pause after a conflict is random, and lasts for up to this many attempts. */
   private static final int MAX_PAUSE_ATTEMPTS = 4;
 
@@ -42,6 +47,12 @@ public final class KeyUpdater {
 
   /** The keys with open updates or a running attempt, by their identity. */
   private final Map<Object, Line> lines = new LinkedHashMap<>();
+
+  /** The lines that wait for one of the running attempts to end. */
+  private final Queue<Line> waiting = new ArrayDeque<>();
+
+  /** The lines that have asked for a turn, and have not ended it. At most {@link #MAX_ATTEMPTS}. */
+  private int attempts;
 
   /** The result of an update's function, and its stored form, which must not change afterwards. */
   public record Change<V>(V value, byte[] encoded) {}
@@ -101,6 +112,12 @@ public final class KeyUpdater {
     }
   }
 
+  private void admit() {
+    while (attempts < MAX_ATTEMPTS && !waiting.isEmpty()) {
+      waiting.remove().askForTurn();
+    }
+  }
+
   /** The open updates of one key, in the order of their calls. */
   private final class Line {
     private final Object identity;
@@ -128,17 +145,33 @@ public final class KeyUpdater {
         lines.remove(identity, this);
       } else if (!open.getFirst().isRunning) {
         isBusy = true;
-        // Without a turn, the read reports the reason.
-        scope.then(
-            FutureCombinators.begun(open.getFirst().key::turn),
-            (turn, failure) -> begin(failure == null ? turn : () -> {}));
+        waiting.add(this);
+        admit();
       }
+    }
+
+    void askForTurn() {
+      if (open.isEmpty()) {
+        resume();
+        return;
+      }
+      attempts++;
+      // Without a turn, the read reports the reason.
+      scope.then(
+          FutureCombinators.begun(open.getFirst().key::turn),
+          (turn, failure) -> begin(failure == null ? turn : () -> {}));
+    }
+
+    private void end(Registration turn) {
+      turn.close();
+      attempts--;
+      admit();
     }
 
     private void begin(Registration turn) {
       List<PendingUpdate<?>> batch = nextBatch();
       if (batch.isEmpty()) {
-        turn.close();
+        end(turn);
         resume();
         return;
       }
@@ -148,7 +181,7 @@ public final class KeyUpdater {
           attempt.get().run(),
           (hasLost, never) -> {
             attempt = Optional.empty();
-            turn.close();
+            end(turn);
             long limitNanos =
                 Math.min(MAX_PAUSE_NANOS, MAX_PAUSE_ATTEMPTS * (scope.nowNanos() - beganNanos));
             scope.schedule(hasLost ? random.nextLong(limitNanos + 1) : 0, this::resume);
