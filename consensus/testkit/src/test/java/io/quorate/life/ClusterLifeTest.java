@@ -8,6 +8,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.scale.Scale;
+import io.quorate.core.sim.SimNode;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
@@ -346,8 +347,14 @@ class ClusterLifeTest {
     try (SimulatedSite<Shop> site = founded(1)) {
       SimulatedMachine<Shop> initialMember = site.members.get(0);
       OperatorConsole<Shop> console = new OperatorConsole<>(site);
-      assertThat(console.change("add " + site.newMachine() + " --execute").code()).isZero();
+      SimulatedMachine<Shop> added = site.newMachine();
+      initialMember.peers = List.of(SimNode.addressOf(added.id));
+      initialMember.stop();
+      initialMember.start();
+      site.within(120, initialMember::serves);
+      assertThat(console.change("add " + added + " --execute").code()).isZero();
       site.run(10_000);
+      initialMember.peers = List.of(); // as in a cluster that has grown with 0.4.0
       initialMember.node.wipe();
       site.run(10_000);
       assertThat(console.ask("doctor").text()).contains("stop n2, run this on its machine");
