@@ -23,8 +23,8 @@ import java.util.stream.Stream;
  * usual delay of both versions. A delay shows only when its outcomes arrive. Until then, they are
  * missing from the version's share of reported answers, and are assumed to be in its favour. The
  * wait ends early if even the most favourable outcomes of all unreported answers would leave a
- * loss, since delays with a long tail would otherwise outlast a probation. If outcomes
- * come at once or not at all in both versions, as ratings do, the missing ones are not awaited.
+ * loss, since delays with a long tail would otherwise outlast a probation. If outcomes come at once
+ * or not at all in both versions, as ratings do, the missing ones are not awaited.
  */
 public final class OutcomeJudge {
   private static final double ODDS = 1_000;

@@ -602,8 +602,8 @@ final class Cursor extends Timed {
 
   /**
    * Returns whether {@code message} loses its deliveries beyond the topic's limit. The partition
-   * would soon drop it, or refuse publishers for it, although nine tenths of the later messages
-   * are settled.
+   * would soon drop it, or refuse publishers for it, although nine tenths of the later messages are
+   * settled.
    */
   private boolean isInTheWay(Unsettled message) {
     return message.failures >= topic.options.redelivery().maxDeliveries()
