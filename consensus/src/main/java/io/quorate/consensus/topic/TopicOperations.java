@@ -51,6 +51,7 @@ final class TopicOperations implements Operable {
     return CompletableFuture.completedFuture(
         Report.of("group", adminClient.node().group())
             .with("backup", true)
+            .with("selects", true)
             .with("missingGrants", adminClient.broker().sessions().suggestions()));
   }
 
