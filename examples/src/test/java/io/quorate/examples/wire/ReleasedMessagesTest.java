@@ -65,7 +65,8 @@ class ReleasedMessagesTest {
           "quorum-scan.q 010100808004>0180800401016b" + CELL + "0000",
           "quorum-scan.q 02016b>" + CELL + "00080000000000000007",
           "quorum-zones.q 01017a>010[2-4](016[1-4]017a)+",
-          "topics-quorate-topics >07000001a318\\w{6}");
+          // The first byte is the level. 0.4.0 has 7, and accepts any higher one.
+          "topics-quorate-topics >08000001a318\\w{6}");
 
   private final SortedSet<String> exchanges = new TreeSet<>();
 
