@@ -2,6 +2,8 @@ package io.quorate.examples.platform;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonInclude.Include;
+import tools.jackson.core.util.DefaultPrettyPrinter;
+import tools.jackson.core.util.Separators;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Writes the JSON of the live page and the scorecard, which leaves out null values. */
@@ -19,6 +21,8 @@ final class PlatformJson {
   }
 
   static String writeIndented(Object value) {
-    return MAPPER.writerWithDefaultPrettyPrinter().writeValueAsString(value);
+    Separators separators =
+        Separators.createDefaultInstance().withObjectNameValueSpacing(Separators.Spacing.AFTER);
+    return MAPPER.writer().with(new DefaultPrettyPrinter(separators)).writeValueAsString(value);
   }
 }

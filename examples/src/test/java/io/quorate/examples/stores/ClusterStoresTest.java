@@ -265,7 +265,9 @@ class ClusterStoresTest {
 
   @Test
   void a_store_on_one_node_gains_copies_as_nodes_are_added() {
-    try (var fleet = new Fleet<>(5, "a", ClusterStoresTest::quorum).ready()) {
+    List<NodeId> all = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+    UnaryOperator<ClusterOptions> withPeers = options -> options.withMajorityBootstrap(all);
+    try (var fleet = new Fleet<>(5, "a", withPeers, ClusterStoresTest::quorum).ready()) {
       fleet.await(fleet.on("a").putAll(items(20)));
       fleet.await(fleet.add("b"));
       fleet.await(fleet.add("c"));

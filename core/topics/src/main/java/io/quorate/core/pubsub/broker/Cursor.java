@@ -750,7 +750,7 @@ final class Cursor extends Timed {
     this.generation = generation;
     if (to != null) {
       givenUp.replaceAll((sequence, at) -> turn.nowMillis);
-      givenUp.keySet().forEach(each -> missed(each, each + 1, Gap.Reason.GIVEN_UP));
+      givenUp.navigableKeySet().forEach(each -> missed(each, each + 1, Gap.Reason.GIVEN_UP));
     }
     if (formerFailed) {
       // From the last to the first, so that each key is rewound to its first failure.

@@ -2,7 +2,7 @@ package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import java.util.BitSet;
-import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
@@ -16,7 +16,7 @@ final class AbandonedCallTable {
   private static final int MAX_CALLS_OF_A_MESSAGE = 2;
 
   /** The number of the thread that each call keeps, if it ran on the subscription's own. */
-  private final Map<HeldDelivery, Integer> threads = new IdentityHashMap<>();
+  private final Map<HeldDelivery, Integer> threads = new LinkedHashMap<>();
 
   private final BitSet taken = new BitSet();
   private int ownThread;

@@ -296,8 +296,9 @@ final class BatchingPublisher {
                         found.isPresent()
                             ? Message.refusalOfEmptyValue(lane.topic)
                             : new RefusedException(
-                                "there is no topic %s, or its broker has not described it"
-                                    .formatted(lane.topic)));
+                                "there is no topic "
+                                    + lane.topic
+                                    + ", or its broker has not described it"));
               }
               lane.unchecked--;
               flushOrGather(lane);

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -61,7 +62,7 @@ final class DeliveryRenewal {
   private volatile long leastAckNanos = Long.MAX_VALUE;
 
   /** The last assignment of each topic. */
-  private final Map<String, BrokerEffect.Assign> assignments = new TreeMap<>();
+  private final SortedMap<String, BrokerEffect.Assign> assignments = new TreeMap<>();
 
   private EventLoop.Timer look;
 
