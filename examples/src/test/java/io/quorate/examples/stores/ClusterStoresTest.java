@@ -266,9 +266,14 @@ class ClusterStoresTest {
   @Test
   void a_store_on_one_node_gains_copies_as_nodes_are_added() {
     List<NodeId> all = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
-    UnaryOperator<ClusterOptions> withPeers = options -> options.withMajorityBootstrap(all);
+    AtomicBoolean namesPeers = new AtomicBoolean();
+    UnaryOperator<ClusterOptions> withPeers =
+        options -> namesPeers.get() ? options.withMajorityBootstrap(all) : options;
     try (var fleet = new Fleet<>(5, "a", withPeers, ClusterStoresTest::quorum).ready()) {
       fleet.await(fleet.on("a").putAll(items(20)));
+      namesPeers.set(true);
+      fleet.restartAll();
+      fleet.ready();
       fleet.await(fleet.add("b"));
       fleet.await(fleet.add("c"));
       fleet.node("a").wipe();
