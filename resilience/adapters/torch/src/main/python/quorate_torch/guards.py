@@ -76,7 +76,7 @@ class Guarded(torch.nn.Module):
     def violation(self, marks: Tensor) -> str | None:
         """Describes the first invalid value in the last result of a call."""
         for row, column in marks.nonzero().tolist():
-            return self.guards[column].message.replace("{}", str(int(marks[row, column])))
+            return self.guards[int(column)].message.replace("{}", str(int(marks[row, column])))
         return None
 
 
