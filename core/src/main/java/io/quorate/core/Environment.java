@@ -123,9 +123,7 @@ public interface Environment extends AutoCloseable {
    * the one before, unless one blocks: then the others go on without it after about a millisecond. A
    * task that throws is logged and affects no other.
    *
-   * <p>Once 1,024 tasks block, further tasks wait for a thread. The node still renews its locks,
-   * enforces deadlines, answers health checks, and completes the calls that the blocked tasks have
-   * made.
+   * <p>Any number of tasks may block. Once 1,024 do, further tasks run on virtual threads.
    */
   default Executor callbackExecutor() {
     return blockingExecutor("callbacks");

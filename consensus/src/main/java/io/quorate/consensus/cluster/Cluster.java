@@ -467,7 +467,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * @since 0.2.0
    */
   public CompletableFuture<Catalog> catalog() {
-    return ReplyFuture.ofSteps(environment(), () -> operations.requests().list());
+    return ReplyFuture.of(environment(), operations.requests().list());
   }
 
   /**
@@ -483,7 +483,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
   public CompletableFuture<Void> drop(ComponentId id, Duration timeout) {
     Objects.requireNonNull(id, "id");
     DurationClamp.requirePositive("timeout", timeout);
-    return ReplyFuture.ofSteps(environment(), () -> operations.requests().drop(id, false, timeout));
+    return ReplyFuture.of(environment(), operations.requests().drop(id, false, timeout));
   }
 
   /**

@@ -7,7 +7,6 @@ import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Operable;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
@@ -104,7 +103,7 @@ final class OpenComponents {
     private CompletableFuture<Void> shutdown() {
       return context
           .scope()
-          .blocking(CallbackRoutes.of(context.environment()).extensions(), component::shutdown)
+          .blocking(context.environment().callbackExecutor(), component::shutdown)
           .thenCompose(ended -> ended.exceptionally(reportedByEnd -> null))
           .thenRun(this::close);
     }

@@ -7,7 +7,6 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.CallbackRoutes;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
@@ -57,6 +56,6 @@ final class NodeListComponents implements RemoteComponentService.Local {
               }
               return component.use(nodes);
             },
-            CallbackRoutes.of(store.environment()).steps());
+            store.environment().callbackExecutor());
   }
 }

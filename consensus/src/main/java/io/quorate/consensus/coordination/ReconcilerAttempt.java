@@ -17,7 +17,6 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
@@ -290,7 +289,7 @@ final class ReconcilerAttempt {
     return requireSuccessors(action.nodes())
         .thenApplyAsync(
             ready -> components.get(action.component()).use(action.nodes()),
-            CallbackRoutes.of(environment).steps())
+            environment.callbackExecutor())
         .thenCompose(used -> Objects.requireNonNull(used, "use returned null"))
         .handle((done, failure) -> {
           current = null;

@@ -102,8 +102,7 @@ public final class DistributedLock {
 
   private CompletableFuture<Optional<Held>> request(Duration timeout, Consumer<Kept> granted) {
     ResourceClaim<Optional<Held>> claim = new ResourceClaim<>(store.environment());
-    CompletableFuture<Optional<Kept>> waiting =
-        ReplyFuture.asStep(store.environment(), () -> store.keepIfAbsent(name, owner, ttl, timeout));
+    CompletableFuture<Optional<Kept>> waiting = store.keepIfAbsent(name, owner, ttl, timeout);
     claim.waitsFor(waiting);
     waiting
         .whenComplete(
@@ -119,8 +118,8 @@ public final class DistributedLock {
 
   /** Returns the owner that holds the lock now, as named by the holder; empty if it is free. */
   public CompletableFuture<Optional<String>> owner() {
-    return ReplyFuture.ofSteps(
-        store.environment(), () -> store.get(name).thenApply(found -> found.map(Versioned::value)));
+    return ReplyFuture.of(
+        store.environment(), store.get(name).thenApply(found -> found.map(Versioned::value)));
   }
 
   /** A held lock. Safe for use by many threads. */

@@ -5,7 +5,6 @@ import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
 import java.util.Collection;
@@ -74,7 +73,7 @@ public final class RaftClient<C, R> implements Lifecycle {
             new MemberRouter(environment, group, members, options),
             commands,
             results,
-            CallbackRoutes.of(environment).extensions()));
+            environment.callbackExecutor()));
   }
 
   /** The members that this client knows: the latest voters, then those that it began with. */

@@ -12,7 +12,6 @@ import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.future.AsyncStepLoops;
 import io.quorate.core.future.FutureCombinators;
 import java.io.IOException;
@@ -134,7 +133,7 @@ final class ShardBackup implements Recoverable {
   CompletableFuture<Long> write(Report arguments, OutputStream out) {
     return secure(arguments)
         .thenComposeAsync(
-            snapshot -> snapshot.writeAndRelease(out), CallbackRoutes.of(environment).steps());
+            snapshot -> snapshot.writeAndRelease(out), environment.callbackExecutor());
   }
 
   /** Captures the shards in the argument {@code groups}, which this node must have. */
@@ -182,7 +181,7 @@ final class ShardBackup implements Recoverable {
 
   private CompletableFuture<Void> skipVersion(InputStream stream) {
     return AsyncStepLoops.then(
-        CallbackRoutes.of(environment).steps(),
+        environment.callbackExecutor(),
         CompletableFuture.completedFuture(stream),
         in -> {
           int version = in.read();
@@ -226,7 +225,7 @@ final class ShardBackup implements Recoverable {
   /** Passes the keys of users to {@code visitor}, one shard and one page after another. */
   private CompletableFuture<Void> forEachPage(
       Function<List<byte[]>, CompletableFuture<?>> visitor) {
-    Executor executor = CallbackRoutes.of(environment).steps();
+    Executor executor = environment.callbackExecutor();
     return AsyncStepLoops.each(
         executor,
         IntStream.range(0, layout.get().shards()).boxed().toList(),
@@ -247,7 +246,7 @@ final class ShardBackup implements Recoverable {
 
   private CompletableFuture<Void> put(List<StoreMutation> items) {
     return AsyncStepLoops.each(
-        CallbackRoutes.of(environment).steps(),
+        environment.callbackExecutor(),
         AsyncStepLoops.batches(items, PAGE_ITEMS),
         batch -> FutureCombinators.each(batch, this::apply));
   }

@@ -4,7 +4,6 @@ import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.typed.WatchListener;
 import io.quorate.core.Environment;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -137,7 +136,7 @@ final class ShardSubscription<K, V> implements StoreWatch {
 
   private void deliverLater() {
     try {
-      CallbackRoutes.of(environment).extensions().execute(this::deliver);
+      environment.callbackExecutor().execute(this::deliver);
     } catch (RejectedExecutionException e) {
       // The environment has closed, so there are no more changes.
       close();

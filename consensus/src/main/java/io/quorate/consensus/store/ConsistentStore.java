@@ -50,7 +50,6 @@ import io.quorate.core.Registration;
 import io.quorate.core.argument.DurationClamp;
 import io.quorate.core.argument.Text;
 import io.quorate.core.callback.CallbackObserver;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.callback.StoreCallMeter;
@@ -840,7 +839,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
         environment(),
         unknownFields.inOrder(
             whole,
-            CallbackRoutes.of(environment()).extensions(),
+            environment().callbackExecutor(),
             next -> access.submit(next, result -> answer.apply(remembered(next, result)))));
   }
 

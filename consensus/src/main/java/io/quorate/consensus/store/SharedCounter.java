@@ -117,7 +117,7 @@ public final class SharedCounter {
       return;
     }
     long beganNanos = environment.clock().monotonicNanos();
-    ReplyFuture.asStep(environment, () -> submitAddition(batch))
+    submitAddition(batch)
         .whenComplete((attempt, error) -> {
           Optional<End> end = error == null ? attempt.taken() : Optional.empty();
           Duration left = TIMEOUT.minusNanos(environment.clock().monotonicNanos() - beganNanos);
@@ -134,11 +134,8 @@ public final class SharedCounter {
     long id = StoreService.of(environment).newCallerId();
     TurnRequest turn =
         new TurnRequest(CounterAddition.lineOf(key), 1, 1, id, 0, true, TurnRequest.Answer.ADD);
-    ReplyFuture.asStep(
-            environment,
-            () ->
-                new LockAcquisition<End>(access, turn, timeout, reply -> attempt(batch, reply))
-                    .begin())
+    new LockAcquisition<End>(access, turn, timeout, reply -> attempt(batch, reply))
+        .begin()
         .whenComplete((end, error) -> {
           access.decline(turn);
           finish(batch, end, error);

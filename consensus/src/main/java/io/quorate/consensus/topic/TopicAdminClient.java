@@ -4,7 +4,6 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.future.AsyncStepLoops;
 import io.quorate.core.future.AsyncStepLoops.Step;
 import io.quorate.core.pubsub.TopicPattern;
@@ -94,16 +93,16 @@ record TopicAdminClient(
 
   /** Takes {@code step} after {@code before}, on a thread that may block. */
   <T, R> CompletableFuture<R> then(CompletableFuture<T> before, Step<T, R> step) {
-    return AsyncStepLoops.then(CallbackRoutes.of(environment).steps(), before, step);
+    return AsyncStepLoops.then(environment.callbackExecutor(), before, step);
   }
 
   /** Passes each result of {@code step} to it again, until the result is empty. */
   <T> CompletableFuture<Void> repeat(T first, Step<T, Optional<T>> step) {
-    return AsyncStepLoops.repeat(CallbackRoutes.of(environment).steps(), first, step);
+    return AsyncStepLoops.repeat(environment.callbackExecutor(), first, step);
   }
 
   /** Takes {@code step} for one item after another. */
   <T> CompletableFuture<Void> each(Collection<T> items, Step<T, Void> step) {
-    return AsyncStepLoops.each(CallbackRoutes.of(environment).steps(), items, step);
+    return AsyncStepLoops.each(environment.callbackExecutor(), items, step);
   }
 }

@@ -63,10 +63,10 @@ class BlockedCallbacksTest {
   }
 
   @Test
-  void reads_writes_and_renewals_continue_while_all_callback_threads_block() throws Exception {
+  void reads_writes_and_renewals_continue_while_20_000_callbacks_block() throws Exception {
     Kept lock = settings.keep("lock", new byte[1], Duration.ofSeconds(3)).join();
-    CountDownLatch blocked = new CountDownLatch(1_024);
-    for (int i = 0; i < 2_000; i++) {
+    CountDownLatch blocked = new CountDownLatch(20_000);
+    for (int i = 0; i < 20_000; i++) {
       environment
           .callbackExecutor()
           .execute(() -> {

@@ -241,7 +241,7 @@ public final class Admin {
    * @param path may end with a query
    */
   public CompletableFuture<Page> page(String path) {
-    return ReplyFuture.ofSteps(environment, () -> render(path));
+    return ReplyFuture.of(environment, render(path));
   }
 
   private CompletableFuture<Page> render(String path) {

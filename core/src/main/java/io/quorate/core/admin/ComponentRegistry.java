@@ -7,7 +7,6 @@ import io.quorate.core.Registration;
 import io.quorate.core.admin.checks.ReadCheck;
 import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.argument.Text;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.future.FailureInspector;
@@ -124,9 +123,7 @@ final class ComponentRegistry {
 
   /** Calls a method of a component, which may be code of a user. */
   <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> method) {
-    return scope
-        .blocking(CallbackRoutes.of(environment).steps(), method::get)
-        .thenCompose(next -> next);
+    return scope.blocking(environment.callbackExecutor(), method::get).thenCompose(next -> next);
   }
 
   CompletableFuture<Report> report() {

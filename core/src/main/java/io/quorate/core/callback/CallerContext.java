@@ -8,7 +8,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Runs callbacks in the context of their caller. A faulty context never loses a result. */
-public final class CallerContext implements Executor {
+final class CallerContext implements Executor {
   private static final Logger log = LoggerFactory.getLogger(CallerContext.class);
 
   private final Executor captured;
@@ -20,7 +20,7 @@ public final class CallerContext implements Executor {
   }
 
   /** Returns an executor that runs tasks on {@code route}, in the context of the current thread. */
-  public static Executor capture(Supplier<Executor> context, Executor route) {
+  static Executor capture(Supplier<Executor> context, Executor route) {
     try {
       return new CallerContext(context.get(), route);
     } catch (RuntimeException e) {

@@ -67,7 +67,7 @@ public final class ListenerRegistry<E> {
    * @param name the state's name in logs and metrics: {@code "raft status"}
    */
   public static <E> ListenerRegistry<E> ofState(Environment environment, String name) {
-    Executor executor = CallbackRoutes.of(environment).extensions();
+    Executor executor = environment.callbackExecutor();
     return new ListenerRegistry<>(
         environment, name, executor, UnaryOperator.identity(), event -> 0);
   }
@@ -100,8 +100,7 @@ public final class ListenerRegistry<E> {
       String name,
       UnaryOperator<E> gap,
       ToLongFunction<? super E> sizeOf) {
-    return new ListenerRegistry<>(
-        environment, name, CallbackRoutes.of(environment).extensions(), gap, sizeOf);
+    return new ListenerRegistry<>(environment, name, environment.callbackExecutor(), gap, sizeOf);
   }
 
   /**

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 
 /**
  * Tracks the uncompleted replies of one environment. When the environment has closed, no component
@@ -24,11 +25,13 @@ public final class OpenReplyRegistry {
 
   private volatile Throwable fatal;
 
-  private volatile CallbackRoutes routes;
+  private final Environment environment;
+
+  /** Captures the context of a caller; null if callbacks run without one. */
+  private volatile Supplier<Executor> context;
 
   private OpenReplyRegistry(Environment environment) {
-    Executor callbacks = task -> environment.callbackExecutor().execute(task);
-    this.routes = () -> callbacks;
+    this.environment = environment;
     for (int i = 0; i < PARTS; i++) {
       parts[i] = new Part();
     }
@@ -39,13 +42,15 @@ public final class OpenReplyRegistry {
     return environment.shared(OpenReplyRegistry.class, () -> new OpenReplyRegistry(environment));
   }
 
-  /** Runs the callbacks of all later replies through {@code routes}. */
-  public void use(CallbackRoutes routes) {
-    this.routes = routes;
+  /** Runs the callbacks of all later replies in the {@code context} of their callers. */
+  public void use(Supplier<Executor> context) {
+    this.context = context;
   }
 
-  CallbackRoutes routes() {
-    return routes;
+  /** Returns the executor for the callbacks of a call that the current thread is making. */
+  public Executor callerExecutor() {
+    Executor callbacks = environment.callbackExecutor();
+    return context == null ? callbacks : CallerContext.capture(context, callbacks);
   }
 
   /** Records the error that ends the environment. Allocates nothing, since the heap may be full. */

@@ -16,7 +16,6 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 
 /**
  * A future for users. Dependent actions run on the {@linkplain Environment#callbackExecutor
@@ -63,7 +62,7 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
   public ReplyFuture(Environment environment) {
     this.environment = environment;
     OpenReplyRegistry replies = OpenReplyRegistry.of(environment);
-    this.executor = replies.routes().ofCaller();
+    this.executor = replies.callerExecutor();
     if (!replies.add(this)) {
       super.completeExceptionally(
           new RefusedException("the environment of node " + environment.self() + " is closed"));
@@ -74,20 +73,6 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
   ReplyFuture(ReplyFuture<?> source) {
     this.environment = source.environment;
     this.executor = source.executor;
-  }
-
-  /**
-   * Begins {@code call} as a step of the library: the dependent actions of its replies never wait
-   * for blocked callbacks. Wrap the result with {@link #of} before users get it.
-   */
-  public static <T> T asStep(Environment environment, Supplier<T> call) {
-    return CallbackRoutes.of(environment).asStep(call);
-  }
-
-  /** Returns a reply for users with the result of {@code steps}, begun by {@link #asStep}. */
-  public static <T> CompletableFuture<T> ofSteps(
-      Environment environment, Supplier<CompletableFuture<T>> steps) {
-    return of(environment, asStep(environment, steps));
   }
 
   /**
@@ -125,9 +110,7 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
         run(reply.executor, () -> decode(value, decoder, reply::settleHere));
       } else {
         reply.leave();
-        run(
-            CallbackRoutes.of(environment).extensions(),
-            () -> decode(value, decoder, reply::settle));
+        run(environment.callbackExecutor(), () -> decode(value, decoder, reply::settle));
       }
     });
     return reply;

@@ -2,16 +2,12 @@ package io.quorate.core.runtime;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.lifecycle.LoopWakeup;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,8 +17,11 @@ import org.slf4j.LoggerFactory;
  * and elections, have threads of their own. Thread-safe.
  */
 final class CallbackThreads implements Executor {
-  /** If more callbacks block, others of the same kind wait for one of them. */
-  static final int MAX_THREADS = 1_024;
+  /**
+   * If more callbacks of one kind block, the others run on virtual threads. The limit is high
+   * because a few callbacks that block in native code would stop all virtual threads.
+   */
+  static final int PLATFORM_THREADS = 1_024;
 
   private static final Logger log = LoggerFactory.getLogger(CallbackThreads.class);
   private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -34,8 +33,7 @@ final class CallbackThreads implements Executor {
   /** Blocked callbacks whose stacks are logged. The metric counts all. */
   private static final int MAX_REPORTED = 4;
 
-  private final List<ElasticThreads> pools = new ArrayList<>();
-  private final CallbackRouter router;
+  private final List<ElasticThreads> pools;
   private final ElasticThreads ordinary;
   private final ElasticThreads urgent;
   private final Source[] sources;
@@ -54,49 +52,19 @@ final class CallbackThreads implements Executor {
 
   /** The first of {@code loops} schedules the checks for blocked callbacks. */
   CallbackThreads(String threadPrefix, List<? extends EventLoop> loops, Metrics metrics) {
-    this(threadPrefix, loops, metrics, Optional.empty());
-  }
-
-  /** As above; callbacks of futures run in the {@code context} of their callers. */
-  CallbackThreads(
-      String threadPrefix,
-      List<? extends EventLoop> loops,
-      Metrics metrics,
-      Optional<Supplier<Executor>> context) {
     EventLoop timers = loops.get(0);
     metrics.describe("callback_failures_total", "Application callbacks that threw an exception.");
     metrics.describe("callbacks_blocked", "Application callbacks that have blocked for 10 s.");
     this.failures = metrics.counter("callback_failures_total");
-    this.urgent = addPool(threadPrefix + "urgent-", timers);
-    this.ordinary = addPool(threadPrefix, timers);
-    this.router =
-        new CallbackRouter(
-            this, this::inLoop, name -> addPool(threadPrefix + name + "-", timers), context);
-    ordinary.whenCongested(router::relieve);
+    this.urgent =
+        new ElasticThreads(threadPrefix + "urgent-", 1, PLATFORM_THREADS, timers, this::failed);
+    this.ordinary = new ElasticThreads(threadPrefix, 1, PLATFORM_THREADS, timers, this::failed);
+    this.pools = List.of(urgent, ordinary);
     this.sources =
         loops.stream()
             .map(loop -> new Source(loop, new LoopWakeup(loop, ordinary::attend)))
             .toArray(Source[]::new);
     metrics.gauge("callbacks_blocked", () -> blocked);
-  }
-
-  private ElasticThreads addPool(String threadPrefix, EventLoop timers) {
-    ElasticThreads pool = new ElasticThreads(threadPrefix, 1, MAX_THREADS, timers, this::failed);
-    pools.add(pool);
-    return pool;
-  }
-
-  CallbackRoutes routes() {
-    return router;
-  }
-
-  private boolean inLoop() {
-    for (Source source : sources) {
-      if (source.loop.inLoop()) {
-        return true;
-      }
-    }
-    return false;
   }
 
   @Override
@@ -152,8 +120,7 @@ final class CallbackThreads implements Executor {
     int looks = before != null && before.task == task ? before.looks + 1 : 0;
     if (looks == REPORTED_AFTER_LOOKS && blocked++ < MAX_REPORTED) {
       log.warn(
-          "callback blocked for over 10 s, others wait once {} are blocked thread={} at={}",
-          MAX_THREADS,
+          "callback blocked for over 10 s thread={} at={}",
           thread.getName(),
           List.of(thread.getStackTrace()));
     }

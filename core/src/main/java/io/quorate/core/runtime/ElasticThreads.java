@@ -3,11 +3,12 @@ package io.quorate.core.runtime;
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.ApplicationLoaderLookup;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -27,6 +28,10 @@ import org.slf4j.LoggerFactory;
  * <p>Tasks that run for long without blocking are overtaken later, since their threads may need the
  * processor. If short tasks still arrive faster than they complete, more threads take them for a
  * while.
+ *
+ * <p>The first threads are platform threads, since the JVM does not preempt virtual ones. Beyond a
+ * limit, threads are virtual and unlimited. A virtual thread ends when it is overtaken or finds no
+ * task, so tasks return to platform threads as soon as one is free.
  *
  * <p>No task is refused, even after {@link #close}: callers bound the number of waiting tasks. Idle
  * threads end. Thread-safe.
@@ -48,13 +53,12 @@ final class ElasticThreads implements Executor {
   private static final int SHORT_TASKS = 16;
 
   private static final int MAX_WIDTH = 16;
+  private static final int MAX_VIRTUAL_WIDTH = 1_024;
   private static final long IDLE_SECONDS = 5;
-
-  private static final ThreadLocal<Worker> CURRENT = new ThreadLocal<>();
 
   private final String threadPrefix;
   private final int minWidth;
-  private final int maxThreads;
+  private final int maxPlatformThreads;
   private final EventLoop timers;
   private final Consumer<Throwable> failed;
   private final ClassLoader classes = ApplicationLoaderLookup.loader();
@@ -69,16 +73,17 @@ final class ElasticThreads implements Executor {
   private final AtomicBoolean looking = new AtomicBoolean();
 
   /** Guarded by this, as are the fields that follow. */
-  private final List<Worker> workers = new ArrayList<>();
+  private final Set<Worker> workers = new LinkedHashSet<>();
+
+  /** The workers that may take further tasks. Checks cost nothing for the others. */
+  private final Set<Worker> watched = new LinkedHashSet<>();
 
   private final Deque<Worker> idle = new ArrayDeque<>();
-  private int started;
+  private int platformThreads;
+  private long started;
   private boolean starting;
   private boolean refused;
-  private boolean full;
   private volatile boolean closed;
-
-  private volatile Runnable congested = () -> {};
 
   /** Written only by the current check; there is one at a time. */
   private int slowLooks;
@@ -89,20 +94,20 @@ final class ElasticThreads implements Executor {
    * Creates an executor without threads.
    *
    * @param width threads that take tasks if none blocks
-   * @param maxThreads the limit; further tasks wait for blocked ones
+   * @param maxPlatformThreads further threads are virtual
    * @param timers schedules the checks of the threads
    * @param failed receives each exception of a task
    */
   ElasticThreads(
       String threadPrefix,
       int width,
-      int maxThreads,
+      int maxPlatformThreads,
       EventLoop timers,
       Consumer<Throwable> failed) {
     this.threadPrefix = threadPrefix;
     this.minWidth = width;
     this.width = width;
-    this.maxThreads = maxThreads;
+    this.maxPlatformThreads = maxPlatformThreads;
     this.timers = timers;
     this.failed = failed;
   }
@@ -125,16 +130,6 @@ final class ElasticThreads implements Executor {
     } else {
       look(LOOK_NANOS);
     }
-  }
-
-  /** Runs {@code relief} at each check that finds tasks queued behind many blocked ones. */
-  void whenCongested(Runnable relief) {
-    congested = relief;
-  }
-
-  /** The worker of the calling thread, in any pool; null on other threads. */
-  static Worker currentWorker() {
-    return CURRENT.get();
   }
 
   /** Returns whether tasks wait for a thread. */
@@ -204,36 +199,21 @@ final class ElasticThreads implements Executor {
     if (!idle.isEmpty()) {
       return idle.peekLast().beginToTake() ? idle.removeLast() : null;
     }
-    if (!starting && hasRoom()) {
+    if (!starting) {
       start();
     }
     return null;
   }
 
-  private boolean hasRoom() {
-    if (workers.size() < maxThreads) {
-      full = false;
-      return true;
-    }
-    // No thread is left that would schedule the check for congestion.
-    look(LOOK_NANOS);
-    if (!full) {
-      full = true;
-      log.warn(
-          "all threads are blocked, further tasks are queued threads={}{}",
-          threadPrefix,
-          maxThreads);
-    }
-    return false;
-  }
-
   /** Starts one thread; that thread starts the next if there is work for it. */
   private void start() {
-    Worker next = new Worker(threadPrefix + (started + 1));
+    Worker next = new Worker(threadPrefix + (started + 1), overflows());
     if (!next.beginToTake()) {
       return;
     }
     workers.add(next);
+    watched.add(next);
+    platformThreads += next.thread.isVirtual() ? 0 : 1;
     starting = true;
     try {
       next.thread.start();
@@ -241,7 +221,7 @@ final class ElasticThreads implements Executor {
       refused = false;
     } catch (OutOfMemoryError e) {
       starting = false;
-      workers.remove(next);
+      remove(next);
       next.endTaking();
       if (!refused) {
         refused = true;
@@ -250,6 +230,21 @@ final class ElasticThreads implements Executor {
       }
       look(REFUSED_NANOS);
     }
+  }
+
+  private synchronized boolean overflows() {
+    return platformThreads >= maxPlatformThreads && idle.isEmpty();
+  }
+
+  private synchronized void remove(Worker worker) {
+    workers.remove(worker);
+    watched.remove(worker);
+    platformThreads -= worker.thread.isVirtual() ? 0 : 1;
+  }
+
+  private synchronized List<Worker> watched() {
+    watched.removeIf(worker -> worker.thread.isVirtual() && !worker.takes.get());
+    return List.copyOf(watched);
   }
 
   /** Schedules a check of the threads after {@code delayNanos}, unless one is due. */
@@ -272,12 +267,10 @@ final class ElasticThreads implements Executor {
     int maxChecks = OVERTAKE_CHECKS + busy / 4;
     long progress = 0;
     int nowBusy = 0;
-    int stalled = 0;
-    for (Worker worker : workers()) {
+    for (Worker worker : watched()) {
       long done = worker.look();
       progress += done;
       if (worker.looksAtTask > 0) {
-        stalled++;
         boolean runs = worker.thread.getState() == Thread.State.RUNNABLE;
         nowBusy += runs ? 1 : 0;
         if (behind && (!runs || worker.looksAtTask >= maxChecks)) {
@@ -286,9 +279,6 @@ final class ElasticThreads implements Executor {
       }
     }
     busy = nowBusy;
-    if (behind && stalled >= MAX_WIDTH) {
-      congested.run();
-    }
     adjustWidth(behind, progress < (long) SHORT_TASKS * takers);
     looking.set(false);
     if (behind) {
@@ -306,7 +296,8 @@ final class ElasticThreads implements Executor {
     } else if (!slow) {
       slowLooks = 0;
     } else if (++slowLooks >= SLOW_LOOKS) {
-      width = Math.max(minWidth, Math.min(MAX_WIDTH, 2 * width));
+      // Virtual threads are cheap, and the library's own steps may wait behind thousands of tasks.
+      width = Math.max(minWidth, Math.min(overflows() ? MAX_VIRTUAL_WIDTH : MAX_WIDTH, 2 * width));
     }
   }
 
@@ -326,15 +317,11 @@ final class ElasticThreads implements Executor {
 
     private int looksAtTask;
 
-    private Worker(String name) {
+    private Worker(String name, boolean isVirtual) {
+      Thread.Builder kind = isVirtual ? Thread.ofVirtual() : Thread.ofPlatform().daemon();
       // Inherits no thread-locals: they belong to the caller that needed the thread.
-      this.thread = new Thread(null, this, name, 0, false);
-      thread.setDaemon(true);
+      this.thread = kind.name(name).inheritInheritableThreadLocals(false).unstarted(this);
       thread.setContextClassLoader(classes);
-    }
-
-    ElasticThreads pool() {
-      return ElasticThreads.this;
     }
 
     Thread thread() {
@@ -368,26 +355,29 @@ final class ElasticThreads implements Executor {
 
     @Override
     public void run() {
-      CURRENT.set(this);
       synchronized (ElasticThreads.this) {
         starting = false;
       }
       do {
         work();
-      } while (awaitWork());
+      } while (!thread.isVirtual() && (isBehind() && beginToTake() || awaitWork()));
+      if (thread.isVirtual()) {
+        remove(this);
+        if (isBehind()) {
+          attend();
+        }
+      }
     }
 
     private void work() {
-      do {
-        Runnable task;
-        while (takes.get() && (task = waiting.poll()) != null) {
-          if (isBehind()) {
-            attend();
-          }
-          perform(task);
+      Runnable task;
+      while (takes.get() && (task = waiting.poll()) != null) {
+        if (isBehind()) {
+          attend();
         }
-        endTaking();
-      } while (isBehind() && beginToTake());
+        perform(task);
+      }
+      endTaking();
     }
 
     private void perform(Runnable task) {
@@ -407,7 +397,7 @@ final class ElasticThreads implements Executor {
     private boolean awaitWork() {
       synchronized (ElasticThreads.this) {
         if (closed) {
-          workers.remove(this);
+          remove(this);
           return false;
         }
         idle.addLast(this);
@@ -420,7 +410,7 @@ final class ElasticThreads implements Executor {
       }
       synchronized (ElasticThreads.this) {
         if (idle.remove(this) || closed && !takes.get()) {
-          workers.remove(this);
+          remove(this);
           return false;
         }
       }

@@ -144,10 +144,8 @@ public final class RealEnvironment implements Environment {
     List<EventLoop> loops = network.eventLoops();
     components.shared(LoopPool.class, () -> new LoopPool(loops.size()));
     this.blocking = new BlockingExecutors(threadPrefix, closed::get, loops.get(0));
-    this.callbacks =
-        new CallbackThreads(
-            threadPrefix + "callback-", loops, options.metrics(), options.context());
-    replies.use(callbacks.routes());
+    this.callbacks = new CallbackThreads(threadPrefix + "callback-", loops, options.metrics());
+    options.context().ifPresent(replies::use);
     this.watchdog =
         new LoopWatchdog(threadPrefix + "watchdog", loops, new Duties(), clock, options.metrics());
     lineage.ifPresent(driver -> driver.start(this));

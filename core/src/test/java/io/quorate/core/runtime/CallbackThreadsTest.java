@@ -8,6 +8,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -124,9 +125,44 @@ class CallbackThreadsTest {
   }
 
   @Test
+  void callbacks_overflow_to_virtual_threads_only_while_all_platform_threads_block() {
+    CountDownLatch release = new CountDownLatch(1);
+    CountDownLatch blocked = new CountDownLatch(20_000);
+    List<Thread> threads = Collections.synchronizedList(new ArrayList<>());
+    for (int i = 0; i < 20_000; i++) {
+      executor.execute(() -> {
+        threads.add(Thread.currentThread());
+        blocked.countDown();
+        await(release);
+      });
+    }
+    await(blocked);
+
+    assertThat(threads.stream().filter(thread -> !thread.isVirtual()).count())
+        .isEqualTo(CallbackThreads.PLATFORM_THREADS);
+    assertThat(nextThread(executor).isVirtual()).isTrue();
+    assertThat(nextThread(environment.urgentCallbackExecutor()).isVirtual()).isFalse();
+    assertThat(nextThread(environment.blockingExecutor("files")).isVirtual()).isFalse();
+    release.countDown();
+    while (threads.stream().anyMatch(CallbackThreadsTest::isBusy)) {
+      Thread.yield();
+    }
+    assertThat(nextThread(executor).isVirtual()).isFalse();
+  }
+
+  /** An idle platform thread waits with a timeout, and an idle virtual thread has ended. */
+  private static boolean isBusy(Thread thread) {
+    return thread.isAlive() && thread.getState() != Thread.State.TIMED_WAITING;
+  }
+
+  private static Thread nextThread(Executor executor) {
+    return CompletableFuture.supplyAsync(Thread::currentThread, executor).join();
+  }
+
+  @Test
   void urgent_callbacks_do_not_wait_for_ordinary_ones() {
     CountDownLatch never = new CountDownLatch(1);
-    for (int i = 0; i < CallbackThreads.MAX_THREADS + 10; i++) {
+    for (int i = 0; i < CallbackThreads.PLATFORM_THREADS + 10; i++) {
       executor.execute(() -> await(never));
     }
     CompletableFuture<String> urgent = new CompletableFuture<>();

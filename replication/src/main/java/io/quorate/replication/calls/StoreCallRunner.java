@@ -4,7 +4,6 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.InFlightTable;
@@ -163,8 +162,7 @@ public final class StoreCallRunner {
   public <T> CompletableFuture<T> aside(Duration timeout, String what, Callable<T> code) {
     Result<T> result = new Result<>();
     track(result, nanosOf(timeout), what + " has not returned in time");
-    FutureCombinators.pipe(
-        scope.<T>blocking(CallbackRoutes.of(environment).extensions(), code), result);
+    FutureCombinators.pipe(scope.<T>blocking(environment.callbackExecutor(), code), result);
     return result;
   }
 

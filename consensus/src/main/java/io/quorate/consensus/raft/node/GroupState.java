@@ -15,7 +15,6 @@ import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.lifecycle.Scope;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -70,8 +69,7 @@ public final class GroupState<C, R> {
     this.scope = new Scope(node.loop(), environment.clock(), "group " + group.name());
     this.applier =
         new EntryApplier<>(
-            group.executor(
-                node.applyLoop(group.name()), CallbackRoutes.of(environment).extensions()),
+            group.executor(node.applyLoop(group.name()), environment.callbackExecutor()),
             group.readAnywhere(),
             environment.clock()::monotonicNanos,
             new StateMachineInvoker<>(

@@ -11,7 +11,6 @@ import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lifecycle.Scope;
@@ -77,8 +76,8 @@ final class RequestForwarder<C, R> {
             ForwardedBatchCodec.tell(answer, group.results(), batch, completions);
           } else {
             // Users' codecs run outside the loops, so that they delay no other work.
-            CallbackRoutes.of(node.environment())
-                .extensions()
+            node.environment()
+                .callbackExecutor()
                 .execute(
                     () -> ForwardedBatchCodec.tell(answer, group.results(), batch, completions));
           }
@@ -117,8 +116,8 @@ final class RequestForwarder<C, R> {
       ForwardedBatchCodec.admit(batch, completions, group, proposals::propose);
     } else {
       // Users' codecs run outside the loops, so that they delay no other work.
-      CallbackRoutes.of(node.environment())
-          .extensions()
+      node.environment()
+          .callbackExecutor()
           .execute(() -> ForwardedBatchCodec.admit(batch, completions, group, this::proposeHere));
     }
   }

@@ -20,7 +20,6 @@ import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lsm.ByteTree;
@@ -195,11 +194,7 @@ public final class LocalAccess implements StoreAccess {
     Registration reporting = handler.reportFailure(reader);
     LocalWatch watch =
         new LocalWatch(
-                machine.recent(),
-                fromIndex,
-                filter,
-                reader,
-                CallbackRoutes.of(environment()).extensions())
+                machine.recent(), fromIndex, filter, reader, environment().callbackExecutor())
             .begin();
     return () -> {
       reporting.close();

@@ -6,7 +6,6 @@ import io.quorate.consensus.store.state.KeyedRecord;
 import io.quorate.core.Environment;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
@@ -63,7 +62,7 @@ public final class PresentValuesReader implements Registration {
   private void scan() {
     if (!closed) {
       FutureCombinators.begun(source::scan)
-          .thenAcceptAsync(this::report, CallbackRoutes.of(environment).extensions())
+          .thenAcceptAsync(this::report, environment.callbackExecutor())
           .exceptionally(this::scanFailed);
     }
   }

@@ -19,7 +19,6 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -114,7 +113,7 @@ public final class RemoteAccess implements StoreAccess {
     Executor executor =
         decoding == ResultDecodingMode.INTERNAL
             ? environment().eventLoop(StoreService.LOOP)
-            : CallbackRoutes.of(environment()).extensions();
+            : environment().callbackExecutor();
     return new RemoteWatch(client, pollRouter, filter, reader, executor).begin(fromIndex);
   }
 

@@ -8,7 +8,6 @@ import io.quorate.consensus.store.state.StoreRecord;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.future.AsyncStepLoops;
 import io.quorate.core.future.FutureCombinators;
 import java.io.InputStream;
@@ -66,7 +65,7 @@ public final class StoreRecovery implements Recoverable {
       Report arguments, Function<List<KeyedRecord>, CompletableFuture<?>> visitor) {
     Predicate<byte[]> chosen = selection.apply(arguments);
     return AsyncStepLoops.repeat(
-        CallbackRoutes.of(access.environment()).steps(),
+        access.environment().callbackExecutor(),
         new byte[0],
         from ->
             access
@@ -119,7 +118,7 @@ public final class StoreRecovery implements Recoverable {
             in,
             block ->
                 AsyncStepLoops.each(
-                    CallbackRoutes.of(environment).steps(),
+                    environment.callbackExecutor(),
                     AsyncStepLoops.batches(
                         block.stream().filter(item -> chosen.test(item.key())).toList(),
                         PAGE_ITEMS),

@@ -4,7 +4,6 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.evolution.KeyTypeCheck;
 import io.quorate.core.future.FutureCombinators;
@@ -122,6 +121,6 @@ public final class KeyTypeGate {
               }
               return found;
             },
-            CallbackRoutes.of(environment).extensions());
+            environment.callbackExecutor());
   }
 }

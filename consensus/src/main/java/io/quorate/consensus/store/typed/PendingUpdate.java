@@ -2,7 +2,7 @@ package io.quorate.consensus.store.typed;
 
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.Environment;
-import io.quorate.core.callback.CallbackRoutes;
+import io.quorate.core.callback.OpenReplyRegistry;
 import io.quorate.core.callback.ReplyFuture;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -52,7 +52,7 @@ final class PendingUpdate<V> {
     this.key = key;
     this.change = change;
     this.reply = new ReplyFuture<>(environment);
-    this.callbacks = CallbackRoutes.of(environment).ofCaller();
+    this.callbacks = OpenReplyRegistry.of(environment).callerExecutor();
   }
 
   /** Runs the function on a callback thread. */

@@ -3,7 +3,6 @@ package io.quorate.consensus.store.typed;
 import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.ReplyFuture;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -66,7 +65,7 @@ public final class UpdateOrder {
         earlier
             .get()
             .forWrites
-            .thenApplyAsync(turn -> submit.get(), CallbackRoutes.of(environment).extensions())
+            .thenApplyAsync(turn -> submit.get(), environment.callbackExecutor())
             .whenComplete((reply, failure) -> submitted.complete(null))
             .thenCompose(reply -> reply));
   }

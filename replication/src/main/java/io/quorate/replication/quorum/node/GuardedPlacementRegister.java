@@ -3,7 +3,6 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
@@ -53,7 +52,7 @@ final class GuardedPlacementRegister implements PlacementRegister {
                     new IndeterminateException(
                         "the placement register has not answered " + what + " in 10 s")));
     CompletableFuture<CompletableFuture<T>> called =
-        scope.blocking(CallbackRoutes.of(environment).extensions(), code);
+        scope.blocking(environment.callbackExecutor(), code);
     CompletableFuture<T> answer = called.thenCompose(its -> its);
     scope.then(
         answer,
@@ -75,7 +74,7 @@ final class GuardedPlacementRegister implements PlacementRegister {
   @Override
   public Watch watch(Consumer<PlacementState> listener) {
     CompletableFuture<Watch> watch =
-        scope.blocking(CallbackRoutes.of(environment).extensions(), () -> users.watch(listener));
+        scope.blocking(environment.callbackExecutor(), () -> users.watch(listener));
     watch.whenComplete((its, failure) -> {
       if (failure != null) {
         log.warn("placement register cannot be watched", failure);
@@ -88,6 +87,6 @@ final class GuardedPlacementRegister implements PlacementRegister {
                 its.close();
               }
             },
-            CallbackRoutes.of(environment).extensions());
+            environment.callbackExecutor());
   }
 }

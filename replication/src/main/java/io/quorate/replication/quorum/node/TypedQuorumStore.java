@@ -283,7 +283,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     BulkReadSource source = new BulkReadSource(required("options", options));
     PagedKeyReader<K, V> reader =
         new PagedKeyReader<>(environment, source, pace(options.timeout()), required("keys", keys));
-    return ReplyFuture.ofSteps(environment, reader::readAll);
+    return ReplyFuture.of(environment, reader.readAll());
   }
 
   private final class BulkReadSource implements PagedKeyReader.Source<K, V> {
@@ -332,17 +332,16 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("entries", entries)
         .forEach((key, value) -> copy.add(new SimpleImmutableEntry<>(key, value)));
     BulkOperationPacer pace = pace(options.timeout());
-    return ReplyFuture.ofSteps(
+    return ReplyFuture.of(
         environment,
-        () ->
-            BulkOperationRunner.write(
-                copy.iterator(),
-                pace,
-                (Map.Entry<K, V> entry) -> {
-                  Key key = values.keyOf(entry.getKey());
-                  byte[] bytes = values.bytesOf(entry.getValue());
-                  return pace.write(bytes.length, () -> put(key, bytes, options, true));
-                }));
+        BulkOperationRunner.write(
+            copy.iterator(),
+            pace,
+            (Map.Entry<K, V> entry) -> {
+              Key key = values.keyOf(entry.getKey());
+              byte[] bytes = values.bytesOf(entry.getValue());
+              return pace.write(bytes.length, () -> put(key, bytes, options, true));
+            }));
   }
 
   private <T> CompletableFuture<T> metered(
