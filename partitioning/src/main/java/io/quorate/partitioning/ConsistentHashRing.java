@@ -1,7 +1,10 @@
 package io.quorate.partitioning;
 
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.List;
+import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -58,7 +61,42 @@ public final class ConsistentHashRing<N> extends CellPlacement<N> {
    * @since 0.4.0
    */
   public static ConsistentHashRing<String> of(Collection<String> names) {
-    return of(Member.all(PlacementException.present(names, "names")), RingOptions.defaults());
+    return of(names, RingOptions.defaults());
+  }
+
+  /**
+   * As {@link #of(Collection)}, with {@code options}.
+   *
+   * @since 0.5.0
+   */
+  public static ConsistentHashRing<String> of(Iterable<String> names, RingOptions options) {
+    List<String> all = new ArrayList<>();
+    PlacementException.present(names, "names").forEach(all::add);
+    return of(Member.all(all), options);
+  }
+
+  /**
+   * The ring of your own nodes, of equal weight and with the default options.
+   *
+   * @param id gives each node its {@linkplain Member#id id}, also in {@code with}
+   * @throws PlacementException if there is no node, or an id is empty or repeated
+   * @since 0.5.0
+   */
+  public static <N> ConsistentHashRing<N> of(Collection<N> nodes, Function<? super N, String> id) {
+    return of(nodes, id, RingOptions.defaults());
+  }
+
+  /**
+   * As {@link #of(Collection, Function)}, with {@code options}.
+   *
+   * @since 0.5.0
+   */
+  public static <N> ConsistentHashRing<N> of(
+      Collection<N> nodes, Function<? super N, String> id, RingOptions options) {
+    List<Member<N>> members = Member.all(
+        PlacementException.present(nodes, "nodes"), PlacementException.present(id, "id"));
+    return of(Membership.byId(members, id), PlacementException.present(options, "options"), 1,
+        hash -> hash);
   }
 
   /**
@@ -81,6 +119,14 @@ public final class ConsistentHashRing<N> extends CellPlacement<N> {
       long epoch, LongUnaryOperator narrow) {
     RingPoints points = RingPoints.of(membership, options, narrow);
     return new ConsistentHashRing<>(membership, options, epoch, points, narrow);
+  }
+
+  @Override
+  public List<N> firstOwnersOfHash(long hash, int count) {
+    if (count <= replicas) {
+      return super.firstOwnersOfHash(hash, count);
+    }
+    return points.ownersFrom(cell(hash), Math.min(count, membership.eligible), membership);
   }
 
   @Override

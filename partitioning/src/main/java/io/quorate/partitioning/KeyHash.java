@@ -1,6 +1,8 @@
 package io.quorate.partitioning;
 
+import java.nio.ByteBuffer;
 import java.util.Objects;
+import java.util.UUID;
 
 /**
  * The hash that places keys: XXH3 with 64 bits, the same on every JVM, locale and machine.
@@ -13,7 +15,7 @@ import java.util.Objects;
  * on one node. All members must share the seed; a placement carries it when it is encoded. Another
  * seed is another placement: changing it moves almost every key.
  *
- * <p>Immutable and thread-safe. No allocation for keys of up to 240 bytes (120 characters).
+ * <p>Immutable and thread-safe. No allocation for text and bytes of up to 240 bytes (120 characters).
  *
  * @see <a href="https://github.com/Cyan4973/xxHash/blob/dev/doc/xxhash_spec.md">xxHash
  *     specification</a>
@@ -62,6 +64,19 @@ public final class KeyHash {
   /** The hash of a number. */
   public long hash(long key) {
     return Xxh3.hash(key, seed);
+  }
+
+  /**
+   * The hash of the sixteen bytes of a UUID, in the order of its text form.
+   *
+   * @since 0.5.0
+   */
+  public long hash(UUID key) {
+    return hash(
+        ByteBuffer.allocate(2 * Long.BYTES)
+            .putLong(key.getMostSignificantBits())
+            .putLong(key.getLeastSignificantBits())
+            .array());
   }
 
   long seed() {

@@ -64,6 +64,13 @@ public record Member<N>(N node, String id, double weight, String zone) {
     return new Member<>(node, id, weight, zone);
   }
 
+  /** The id of a node that is its own name. */
+  static String nameOf(Object node) {
+    PlacementException.require(PlacementException.present(node, "node") instanceof String, "node",
+        node, "must be a name, or be passed as Member.of(node, id)");
+    return (String) node;
+  }
+
   static void requireWeight(double weight) {
     PlacementException.require(weight >= 0 && weight <= MAX_WEIGHT, "weight", weight,
         "must be between 0 and " + MAX_WEIGHT);

@@ -132,6 +132,11 @@ abstract class MemberPlacement<N> implements Partitioner<N> {
   }
 
   @Override
+  public final RebalancePlan<N> with(N node) {
+    return with(Member.of(node, membership.idOf.apply(PlacementException.present(node, "node"))));
+  }
+
+  @Override
   public final RebalancePlan<N> without(String id) {
     requireRemovable(id);
     return plan(membership.without(id), id);

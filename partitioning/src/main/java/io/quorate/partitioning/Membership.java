@@ -6,6 +6,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 
 /** The members of a placement in a fixed order, with their weights and zones as arrays. */
 final class Membership<N> {
@@ -21,10 +22,14 @@ final class Membership<N> {
   /** The number of members with weight. */
   final int eligible;
 
+  /** Gives a node that is added without a {@link Member} its id. */
+  final Function<? super N, String> idOf;
+
   private final boolean byId;
   private final Map<String, Integer> indexes = new HashMap<>();
 
-  private Membership(List<Member<N>> members, boolean byId) {
+  private Membership(List<Member<N>> members, boolean byId, Function<? super N, String> idOf) {
+    this.idOf = idOf;
     this.members = List.copyOf(members);
     this.byId = byId;
     int count = members.size();
@@ -57,12 +62,16 @@ final class Membership<N> {
 
   /** Ordered by id, whatever the order given. */
   static <N> Membership<N> byId(Collection<Member<N>> members) {
-    return new Membership<>(sorted(checked(members)), true);
+    return byId(members, Member::nameOf);
+  }
+
+  static <N> Membership<N> byId(Collection<Member<N>> members, Function<? super N, String> idOf) {
+    return new Membership<>(sorted(checked(members)), true, idOf);
   }
 
   /** In the order given. */
   static <N> Membership<N> inOrder(Collection<Member<N>> members) {
-    return new Membership<>(checked(members), false);
+    return new Membership<>(checked(members), false, Member::nameOf);
   }
 
   int size() {
@@ -86,19 +95,20 @@ final class Membership<N> {
         "must not be that of a member");
     List<Member<N>> next = new ArrayList<>(members);
     next.add(member);
-    return new Membership<>(byId ? sorted(next) : next, byId);
+    return new Membership<>(byId ? sorted(next) : next, byId, idOf);
   }
 
   Membership<N> without(String id) {
     require(id);
     return new Membership<>(
-        members.stream().filter(member -> !member.id().equals(id)).toList(), byId);
+        members.stream().filter(member -> !member.id().equals(id)).toList(), byId, idOf);
   }
 
   Membership<N> reweight(String id, double weight) {
     Member<N> changed = require(id).withWeight(weight);
     return new Membership<>(
-        members.stream().map(member -> member.id().equals(id) ? changed : member).toList(), byId);
+        members.stream().map(member -> member.id().equals(id) ? changed : member).toList(),
+        byId, idOf);
   }
 
   /**
@@ -107,7 +117,7 @@ final class Membership<N> {
    */
   Membership<N> replacedBy(Collection<Member<N>> replacement) {
     if (byId) {
-      return byId(replacement);
+      return byId(replacement, idOf);
     }
     List<Member<N>> given = checked(replacement);
     Map<String, Member<N>> rest = new HashMap<>();
@@ -123,7 +133,7 @@ final class Membership<N> {
       }
     }
     given.stream().filter(member -> rest.containsKey(member.id())).forEach(next::add);
-    return new Membership<>(next, false);
+    return new Membership<>(next, false, idOf);
   }
 
   /**

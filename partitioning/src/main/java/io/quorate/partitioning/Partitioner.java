@@ -3,6 +3,7 @@ package io.quorate.partitioning;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.function.Function;
 
 /**
@@ -42,6 +43,24 @@ public interface Partitioner<N> {
   List<N> ownersOfHash(long hash);
 
   /**
+   * The first {@code count} owners of the keys with this hash, or all members with weight if there
+   * are fewer. A ring answers for any count, and needs O(points) time at worst for more than {@link
+   * #replicas()} owners.
+   *
+   * @throws PlacementException if {@code count} is below 1, or if it exceeds the replicas that the
+   *     options of another strategy ask for
+   * @since 0.5.0
+   */
+  default List<N> firstOwnersOfHash(long hash, int count) {
+    int most = replicas() + missingReplicas();
+    PlacementException.require(count >= 1, "count", count, "must be at least 1");
+    PlacementException.require(count <= most, "count", count,
+        "must be at most the " + most + " owners that withReplicas has set");
+    List<N> owners = ownersOfHash(hash);
+    return owners.subList(0, Math.min(count, owners.size()));
+  }
+
+  /**
    * The range around {@code hash} in which all hashes have the same owners. Neighbouring ranges may
    * have the same owners too. Tables (slots, ring, Maglev) have ranges; the result is empty for
    * strategies that scatter keys.
@@ -77,6 +96,18 @@ public interface Partitioner<N> {
    * @throws PlacementException if the id is taken
    */
   RebalancePlan<N> with(Member<N> member);
+
+  /**
+   * This placement with one more node, of weight 1 and without a zone. A name is its own id. Other
+   * nodes get theirs from the function with which their {@linkplain ConsistentHashRing#of(Collection,
+   * Function) ring} was created.
+   *
+   * @throws PlacementException if the id is taken, or there is no such function
+   * @since 0.5.0
+   */
+  default RebalancePlan<N> with(N node) {
+    return with(Member.of(node, Member.nameOf(node)));
+  }
 
   /**
    * This placement without a member.
@@ -156,5 +187,59 @@ public interface Partitioner<N> {
   /** The owners of a numeric key (not of a hash), the first owner first. */
   default List<N> ownersOf(long key) {
     return ownersOfHash(keyHash().hash(key));
+  }
+
+  /**
+   * The first owner of a UUID.
+   *
+   * @since 0.5.0
+   */
+  default N ownerOf(UUID key) {
+    return ownerOfHash(keyHash().hash(key));
+  }
+
+  /**
+   * The owners of a UUID, the first owner first.
+   *
+   * @since 0.5.0
+   */
+  default List<N> ownersOf(UUID key) {
+    return ownersOfHash(keyHash().hash(key));
+  }
+
+  /**
+   * The first {@code count} owners of a text key; see {@link #firstOwnersOfHash}.
+   *
+   * @since 0.5.0
+   */
+  default List<N> ownersOf(CharSequence key, int count) {
+    return firstOwnersOfHash(keyHash().hash(key), count);
+  }
+
+  /**
+   * The first {@code count} owners of a byte-string key; see {@link #firstOwnersOfHash}.
+   *
+   * @since 0.5.0
+   */
+  default List<N> ownersOf(byte[] key, int count) {
+    return firstOwnersOfHash(keyHash().hash(key), count);
+  }
+
+  /**
+   * The first {@code count} owners of a numeric key; see {@link #firstOwnersOfHash}.
+   *
+   * @since 0.5.0
+   */
+  default List<N> ownersOf(long key, int count) {
+    return firstOwnersOfHash(keyHash().hash(key), count);
+  }
+
+  /**
+   * The first {@code count} owners of a UUID; see {@link #firstOwnersOfHash}.
+   *
+   * @since 0.5.0
+   */
+  default List<N> ownersOf(UUID key, int count) {
+    return firstOwnersOfHash(keyHash().hash(key), count);
   }
 }

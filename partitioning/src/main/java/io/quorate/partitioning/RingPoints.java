@@ -2,7 +2,10 @@ package io.quorate.partitioning;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -30,6 +33,36 @@ final class RingPoints {
 
   int count() {
     return hashes.length - 1;
+  }
+
+  /**
+   * Walks from the point {@code first} to {@code count} owners, in the order that a {@link
+   * SuccessorTable} computes for all points at once.
+   *
+   * @param count at most the number of members with weight
+   */
+  <N> List<N> ownersFrom(int first, int count, Membership<N> membership) {
+    // The rank of a member is the number of nearer members in its zone.
+    List<List<N>> byRank = new ArrayList<>();
+    int[] seenInZone = new int[membership.zoneCount];
+    BitSet seen = new BitSet();
+    int unseen = membership.eligible;
+    for (int point = first; unseen > 0; point++) {
+      int owner = owners[point % count()];
+      if (!seen.get(owner)) {
+        seen.set(owner);
+        unseen--;
+        int rank = seenInZone[membership.zones[owner]]++;
+        if (rank == byRank.size()) {
+          byRank.add(new ArrayList<>());
+        }
+        byRank.get(rank).add(membership.nodes[owner]);
+        if (byRank.getFirst().size() == count) {
+          break;
+        }
+      }
+    }
+    return byRank.stream().flatMap(List::stream).limit(count).toList();
   }
 
   static RingPoints of(Membership<?> membership, RingOptions options, LongUnaryOperator narrow) {

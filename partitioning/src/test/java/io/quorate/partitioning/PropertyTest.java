@@ -212,7 +212,7 @@ class PropertyTest {
     Partitioner<String> two = Samples.slots(Samples.members(2), 1);
     assertThatThrownBy(() -> two.reweight("node-00000", Double.POSITIVE_INFINITY))
         .isInstanceOf(PlacementException.class);
-    assertThatThrownBy(() -> two.with(null)).hasMessageContaining("member");
+    assertThatThrownBy(() -> two.with((Member<String>) null)).hasMessageContaining("member");
     assertThat(two.epoch()).isOne();
   }
 }

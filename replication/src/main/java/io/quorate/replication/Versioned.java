@@ -17,6 +17,25 @@ public record Versioned<V>(Optional<V> value, Tag tag, Optional<Duration> timeTo
     this(value, tag, Optional.empty());
   }
 
+  /**
+   * Returns the value, or {@code other} if the key is absent.
+   *
+   * @since 0.5.0
+   */
+  public V orElse(V other) {
+    return value.orElse(other);
+  }
+
+  /**
+   * Returns the value.
+   *
+   * @throws java.util.NoSuchElementException if the key is absent
+   * @since 0.5.0
+   */
+  public V orElseThrow() {
+    return value.orElseThrow();
+  }
+
   /** The result of reading a key that was never written. */
   public static <V> Versioned<V> absent() {
     return new Versioned<>(Optional.empty(), Tag.NONE);

@@ -1,6 +1,7 @@
 package io.quorate.consensus.replica;
 
 import io.quorate.core.Environment;
+import io.quorate.core.callback.QuickCodecs;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
 import java.util.concurrent.CompletableFuture;
@@ -30,11 +31,7 @@ public enum ResultDecodingMode {
     if (keys instanceof InternalKeyCodec) {
       return INTERNAL;
     }
-    return isQuick(keys) && isQuick(values) ? QUICK : CALLBACK;
-  }
-
-  private static boolean isQuick(Codec<?> codec) {
-    return codec == Codec.STRING || codec == Codec.BYTES || codec == Codec.LONG;
+    return QuickCodecs.contains(keys) && QuickCodecs.contains(values) ? QUICK : CALLBACK;
   }
 
   /** Returns the caller's future for {@code encoded}, which completes on an event loop. */

@@ -76,6 +76,62 @@ public interface Codec<T> {
         }
       };
 
+  /**
+   * Four bytes, big-endian.
+   *
+   * @since 0.5.0
+   */
+  Codec<Integer> INTEGER =
+      new Codec<>() {
+        @Override
+        public void write(ByteWriter out, Integer value) {
+          out.int32(value);
+        }
+
+        @Override
+        public Integer read(ByteReader in) {
+          return in.int32();
+        }
+      };
+
+  /**
+   * Eight bytes of IEEE 754, big-endian. As in {@link Double#equals}, all NaNs are equal, and 0.0
+   * differs from -0.0.
+   *
+   * @since 0.5.0
+   */
+  Codec<Double> DOUBLE =
+      new Codec<>() {
+        @Override
+        public void write(ByteWriter out, Double value) {
+          out.int64(Double.doubleToLongBits(value));
+        }
+
+        @Override
+        public Double read(ByteReader in) {
+          return in.float64();
+        }
+      };
+
+  /**
+   * Sixteen bytes, in the order of the text form. Within a class that implements this interface,
+   * this constant hides the type in calls: write {@code java.util.UUID.fromString} there.
+   *
+   * @since 0.5.0
+   */
+  Codec<java.util.UUID> UUID =
+      new Codec<>() {
+        @Override
+        public void write(ByteWriter out, java.util.UUID value) {
+          out.int64(value.getMostSignificantBits()).int64(value.getLeastSignificantBits());
+        }
+
+        @Override
+        public java.util.UUID read(ByteReader in) {
+          return new java.util.UUID(in.int64(), in.int64());
+        }
+      };
+
   /** Appends {@code value}. */
   void write(ByteWriter out, T value);
 

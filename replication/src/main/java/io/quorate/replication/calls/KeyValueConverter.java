@@ -1,6 +1,7 @@
 package io.quorate.replication.calls;
 
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.QuickCodecs;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.evolution.EvolvingCodec;
 import io.quorate.replication.Versioned;
@@ -169,8 +170,6 @@ public final class KeyValueConverter<K, V> {
    * long.
    */
   public boolean isReadAtOnce() {
-    return values == (Codec<?>) Codec.BYTES
-        || values == (Codec<?>) Codec.STRING
-        || values == (Codec<?>) Codec.LONG;
+    return QuickCodecs.contains(values);
   }
 }

@@ -14,6 +14,7 @@ import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.KeyValue;
 import io.quorate.replication.quorum.ReadOptions;
 import io.quorate.replication.quorum.WriteOptions;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -94,6 +95,12 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    */
   @Override
   CompletableFuture<Tag> put(K key, V value);
+
+  /** As {@link #put(Object, Object)}, with a time to live. */
+  @Override
+  default CompletableFuture<Tag> put(K key, V value, Duration ttl) {
+    return put(key, value, WriteOptions.at(Consistency.ONE).withTimeToLive(required("ttl", ttl)));
+  }
 
   /**
    * As {@link #put(Object, Object)}, with a time-out and a time to live.

@@ -7,6 +7,7 @@ import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.BulkOperationRunner;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.AbstractMap.SimpleImmutableEntry;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -53,6 +54,18 @@ public interface KeyValue<K, V> extends AutoCloseable {
 
   /** Writes with the store's defaults and without expiry. */
   CompletableFuture<Tag> put(K key, V value);
+
+  /**
+   * Writes a value that expires after {@code ttl}, at {@code QUORUM} unless the store has another
+   * default.
+   *
+   * @param ttl at least 1 ms; see {@link WriteOptions#timeToLive}
+   * @since 0.5.0
+   */
+  default CompletableFuture<Tag> put(K key, V value, Duration ttl) {
+    return put(
+        key, value, WriteOptions.at(Consistency.QUORUM).withTimeToLive(required("ttl", ttl)));
+  }
 
   /**
    * Deletes a key; completes with the version of the deletion, or empty if the store knew that the

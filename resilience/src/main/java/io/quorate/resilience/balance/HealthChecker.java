@@ -54,6 +54,18 @@ public final class HealthChecker<T> implements AutoCloseable {
   }
 
   /**
+   * A health check that blocks until it has the answer. An exception counts as {@code false}. A
+   * check that outlasts its timeout is interrupted, and is called again once it has returned.
+   *
+   * @param <T> a target
+   * @since 0.5.0
+   */
+  @FunctionalInterface
+  public interface BlockingProbe<T> {
+    boolean isHealthy(T target) throws Exception;
+  }
+
+  /**
    * Told what the probes find. Calls about one target come one at a time and in order, on the
    * checker's executor; one that blocks delays what is told about its target, and nothing else.
    * What is thrown is logged and goes no further.
@@ -186,6 +198,18 @@ public final class HealthChecker<T> implements AutoCloseable {
         answer.completeExceptionally(e);
       }
       return answer;
+    };
+  }
+
+  /** A probe that runs {@code check} on the checker's own executor. */
+  static <T> Probe<T> probeOf(BlockingProbe<? super T> check) {
+    Objects.requireNonNull(check, "check");
+    return (target, timeoutNanos) -> {
+      try {
+        return CompletableFuture.completedFuture(check.isHealthy(target));
+      } catch (Exception e) {
+        return CompletableFuture.failedFuture(e);
+      }
     };
   }
 
@@ -387,8 +411,8 @@ public final class HealthChecker<T> implements AutoCloseable {
     }
 
     /**
-     * Has targets called bad only after {@code fall} bad answers, at the beginning as well: the first
-     * probe of a process that is just starting is often slow, and says little about its target.
+     * Lets a new target time out {@code fall} times before it is unhealthy: the first probe of a
+     * process that is just starting is often slow, and says little about its target.
      */
     Builder<T> credit() {
       credit = true;

@@ -207,7 +207,7 @@ final class HealthWatch<T> {
       lastPassedRound = passed ? current : lastPassedRound;
       failed += passed ? 0 : 1;
       unanswered += timedOut ? 1 : 0;
-      boolean changed = hysteresis.accept(passed);
+      boolean changed = hysteresis.accept(passed, timedOut);
       boolean healthy = hysteresis.healthy();
       long tookNanos =
           timedOut ? timeoutNanos : Math.max(0, parts.clock().getAsLong() - startNanos);

@@ -21,7 +21,7 @@ final class Hysteresis {
   private int sinceRise = STABLE_AFTER;
 
   /**
-   * @param credit whether a first bad answer is only the first of {@code fall}, and does not decide
+   * @param credit whether a first timeout is only the first of {@code fall}, and does not decide
    */
   Hysteresis(int rise, int fall, boolean credit) {
     this.rise = rise;
@@ -35,9 +35,9 @@ final class Hysteresis {
   }
 
   /** Takes in one answer; true if the state has changed by it, or is known by it. */
-  boolean accept(boolean good) {
+  boolean accept(boolean good, boolean timedOut) {
     if (!known) {
-      if (credit && !good && ++streak < fall) {
+      if (credit && timedOut && ++streak < fall) {
         return false;
       }
       streak = 0;

@@ -185,7 +185,18 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
 
   /** A balancer with all defaults over replicas of equal weight. */
   public static <T> LoadBalancer<T> of(Collection<T> targets) {
-    return LoadBalancer.<T>builder().build(targets.stream().map(Replica::of).toList());
+    return LoadBalancer.<T>builder().build(targets);
+  }
+
+  /**
+   * As {@link #of(Collection)}, with a health check that blocks. Close the balancer to end the
+   * checks.
+   *
+   * @since 0.5.0
+   */
+  public static <T> LoadBalancer<T> of(
+      Collection<T> targets, HealthChecker.BlockingProbe<? super T> check) {
+    return LoadBalancer.<T>builder().health(check).build(targets);
   }
 
   public static <T> Builder<T> builder() {
@@ -580,6 +591,25 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
       return this;
     }
 
+    /**
+     * Checks the members' health with a call that blocks, and with the default options.
+     *
+     * @since 0.5.0
+     */
+    public Builder<T> health(HealthChecker.BlockingProbe<? super T> check) {
+      return health(check, HealthChecker.Options.defaults());
+    }
+
+    /**
+     * Checks the members' health with a call that blocks.
+     *
+     * @since 0.5.0
+     */
+    public Builder<T> health(
+        HealthChecker.BlockingProbe<? super T> check, HealthChecker.Options health) {
+      return health(HealthChecker.<T>probeOf(check), health);
+    }
+
     /** {@link #resolver(Resolver, Duration)} every 10 s. */
     public Builder<T> resolver(Resolver<T> resolver) {
       return resolver(resolver, Duration.ofSeconds(10));
@@ -667,6 +697,22 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
      */
     public LoadBalancer<T> build(Collection<Replica<T>> replicas) {
       return new LoadBalancer<>(this, replicas);
+    }
+
+    /**
+     * As {@link #build(Collection)}, for {@code targets} and {@code more} as replicas of equal
+     * weight.
+     *
+     * @since 0.5.0
+     */
+    @SafeVarargs // A variable arity also keeps build(List.of()) unambiguous.
+    public final LoadBalancer<T> build(Collection<? extends T> targets, T... more) {
+      List<Replica<T>> replicas = new ArrayList<>();
+      targets.forEach(target -> replicas.add(Replica.of(target)));
+      for (T target : more) {
+        replicas.add(Replica.of(target));
+      }
+      return build(replicas);
     }
 
     private Executor executor() {

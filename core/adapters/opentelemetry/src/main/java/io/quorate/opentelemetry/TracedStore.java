@@ -11,6 +11,7 @@ import io.quorate.replication.quorum.ReadOptions;
 import io.quorate.replication.quorum.WriteOptions;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Objects;
@@ -56,6 +57,11 @@ public final class TracedStore<K, V> implements KeyValue<K, V> {
   @Override
   public CompletableFuture<Tag> put(K key, V value) {
     return AsyncSpanRecorder.around(span("put"), () -> store.put(key, value));
+  }
+
+  @Override
+  public CompletableFuture<Tag> put(K key, V value, Duration ttl) {
+    return AsyncSpanRecorder.around(span("put"), () -> store.put(key, value, ttl));
   }
 
   @Override

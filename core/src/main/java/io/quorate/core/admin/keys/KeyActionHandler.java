@@ -97,12 +97,13 @@ public abstract class KeyActionHandler<K, V> implements Operable {
   private static <T> T parse(Codec<T> codec, Report arguments, String name) {
     byte[] bytes = arguments.bytes(name);
     String text = new String(bytes, StandardCharsets.UTF_8);
+    Optional<TextForm<?>> form = TextForm.of(codec);
     try {
-      return codec.decode(isNumber(codec) ? Codec.LONG.encode(Long.parseLong(text)) : bytes);
+      return codec.decode(form.isPresent() ? form.get().encode(text) : bytes);
     } catch (RuntimeException e) {
       throw new IllegalArgumentException(
           name
-              + (isNumber(codec) ? " must be a whole number" : " must suit the store's codec")
+              + form.map(its -> " must be " + its.kind()).orElse(" must suit the store's codec")
               + ", was "
               + Text.quote(text),
           e);
@@ -110,11 +111,9 @@ public abstract class KeyActionHandler<K, V> implements Operable {
   }
 
   private static <T> byte[] show(Codec<T> codec, T value) {
-    return isNumber(codec) ? Codec.STRING.encode(value.toString()) : codec.encode(value);
-  }
-
-  private static boolean isNumber(Codec<?> codec) {
-    return codec.equals(Codec.LONG);
+    return TextForm.of(codec).isPresent()
+        ? Codec.STRING.encode(value.toString())
+        : codec.encode(value);
   }
 
   /** The result of one scan. */
@@ -132,7 +131,7 @@ public abstract class KeyActionHandler<K, V> implements Operable {
     }
 
     CompletableFuture<Report> read() {
-      return visit(isNumber(keys) ? new byte[0] : prefix, this)
+      return visit(TextForm.of(keys).isPresent() ? new byte[0] : prefix, this)
           .handle((done, failure) -> {
             if (failure != null && !full) {
               throw new CompletionException(FailureInspector.cause(failure));

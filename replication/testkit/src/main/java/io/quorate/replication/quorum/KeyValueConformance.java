@@ -204,7 +204,10 @@ public abstract class KeyValueConformance {
     assertThatThrownBy(() -> store.get(null, read())).hasMessageContaining("key");
     assertThatThrownBy(() -> store.put(null, "value", write())).hasMessageContaining("key");
     assertThatThrownBy(() -> store.put(key("null"), null, write())).hasMessageContaining("value");
-    assertThatThrownBy(() -> store.put(key("null"), "value", null)).hasMessageContaining("options");
+    assertThatThrownBy(() -> store.put(key("null"), "value", (WriteOptions) null))
+        .hasMessageContaining("options");
+    assertThatThrownBy(() -> store.put(key("null"), "value", (Duration) null))
+        .hasMessageContaining("ttl");
     assertThatThrownBy(() -> store.delete(null, write())).hasMessageContaining("key");
   }
 
