@@ -11,14 +11,15 @@ import java.util.function.BooleanSupplier;
  *
  * <p>{@link RefusedException}: it has had no effect and never will, so trying again is safe. {@link
  * IndeterminateException}: it may have taken effect, or may at any later time; try again only what
- * is idempotent.
+ * is idempotent. A {@code switch} over these two is exhaustive, and both may be extended.
  *
  * <p>As a {@link BooleanSupplier} it tells the same to code that does not know this module, such as
  * {@code Retry.ifNotSent} of {@code quorate-resilience}. The exceptions of that module do the same,
  * so {@link #hadNoEffect} works for the failures of all modules.
  */
-public abstract class OperationException extends RuntimeException implements BooleanSupplier {
-  protected OperationException(String message, Throwable cause) {
+public abstract sealed class OperationException extends RuntimeException
+    implements BooleanSupplier, Cloneable permits RefusedException, IndeterminateException {
+  OperationException(String message, Throwable cause) {
     super(message, cause);
   }
 
@@ -47,5 +48,15 @@ public abstract class OperationException extends RuntimeException implements Boo
   @Override
   public final boolean getAsBoolean() {
     return mayHaveTakenEffect();
+  }
+
+  /** Returns a copy, to which a waiting thread can give its own stack. */
+  @Override
+  public final OperationException clone() {
+    try {
+      return (OperationException) super.clone();
+    } catch (CloneNotSupportedException e) {
+      throw new AssertionError(e);
+    }
   }
 }

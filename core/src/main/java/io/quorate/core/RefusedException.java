@@ -1,7 +1,7 @@
 package io.quorate.core;
 
 /** The operation was refused: it has had no effect and never will. Trying again is safe. */
-public class RefusedException extends OperationException {
+public non-sealed class RefusedException extends OperationException {
   public RefusedException(String message) {
     this(message, null);
   }

@@ -32,10 +32,8 @@ class ApiConventionsTest {
   private static final List<String> UNCONVENTIONAL =
       List.of(
           // Released: another superclass would change which catch blocks of programs apply.
-          "BadResultException: extend a common exception",
           "BrokenExampleException: extend a common exception",
           "MalformedException: extend a common exception",
-          "TimedOutException: extend a common exception",
           "TrainingException: extend a common exception",
           // Only for tests: they stand for a failed assertion and for failures of user code.
           "SimulationFailure: extend a common exception",

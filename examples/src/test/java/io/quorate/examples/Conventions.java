@@ -8,7 +8,7 @@ import com.tngtech.archunit.core.domain.JavaModifier;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.storage.StorageException;
-import io.quorate.resilience.RejectedException;
+import io.quorate.resilience.GuardException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +34,7 @@ final class Conventions {
           IllegalStateException.class,
           OperationException.class,
           StorageException.class,
-          RejectedException.class);
+          GuardException.class);
 
   private Conventions() {}
 

@@ -115,6 +115,7 @@ class DeterminismRulesTest {
           Map.entry("io.quorate.core.runtime.LoopWatchdog", "notices stuck event loops"),
           Map.entry(
               "io.quorate.core.future.UninterruptibleWait", "waits on whichever thread closes"),
+          Map.entry("io.quorate.core.Blocking", "passes on an interrupt"),
           Map.entry("io.quorate.core.admin.ChunkPipe", "passes on an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.BusSubscription", "notices an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.BusShutdownLatch", "passes on an interrupt"),

@@ -2,7 +2,6 @@ package io.quorate.resilience;
 
 import io.quorate.resilience.judge.DiscardedResultCloser;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 
 /**
  * Represents a result that counts as a failure, such as a status of 503, where an exception is
@@ -12,12 +11,12 @@ import java.util.function.BooleanSupplier;
  * <p>An {@link AutoCloseable} result is closed before the next attempt. If that attempt is never
  * sent, the caller gets this exception instead of the closed result.
  */
-public final class BadResultException extends RuntimeException implements BooleanSupplier {
+public final class BadResultException extends GuardException {
   private final transient Object result;
   private final AtomicBoolean isClosed = new AtomicBoolean();
 
   BadResultException(String name, Object result) {
-    super("a call of " + name + " returned what counts as failed", null, true, false);
+    super("a call of " + name + " returned what counts as failed", true);
     this.result = result;
   }
 
@@ -47,13 +46,8 @@ public final class BadResultException extends RuntimeException implements Boolea
   }
 
   /** Always true: the request was sent and answered. */
+  @Override
   public boolean mayHaveTakenEffect() {
     return true;
-  }
-
-  /** The same as {@link #mayHaveTakenEffect}, for code that does not depend on this module. */
-  @Override
-  public boolean getAsBoolean() {
-    return mayHaveTakenEffect();
   }
 }

@@ -75,6 +75,26 @@ public final class Guard implements Measured {
     R call(T target, Attempt attempt) throws X;
   }
 
+  /**
+   * Work that may be interrupted, and may throw one other checked exception.
+   *
+   * @since 0.5.0
+   */
+  @FunctionalInterface
+  public interface InterruptibleWork<R, X extends Exception> {
+    R call() throws X, InterruptedException;
+  }
+
+  /**
+   * An {@link InterruptibleWork} at a target.
+   *
+   * @since 0.5.0
+   */
+  @FunctionalInterface
+  public interface InterruptibleTargetWork<T, R, X extends Exception> {
+    R call(T target) throws X, InterruptedException;
+  }
+
   /** Work without a result. */
   @FunctionalInterface
   public interface Action<X extends Exception> extends Task {
@@ -234,6 +254,30 @@ public final class Guard implements Measured {
   public <T, R, X extends Exception> R call(
       Picker<T> picker, TargetWork<T, R, X> work, Fallback<R> fallback) throws X {
     return recovering(Objects.requireNonNull(picker, "picker"), work, fallback);
+  }
+
+  /**
+   * Like {@link #call(Work)}, for work such as {@code HttpClient.send}, which throws {@code
+   * InterruptedException} and another checked exception. For {@code call}, Java infers {@code
+   * Exception} from these two.
+   *
+   * @since 0.5.0
+   */
+  public <R, X extends Exception> R callInterruptibly(InterruptibleWork<R, X> work)
+      throws X, InterruptedException {
+    Work<R, Exception> untyped = Objects.requireNonNull(work, "work")::call;
+    return answer(null, untyped);
+  }
+
+  /**
+   * Like {@link #callInterruptibly(InterruptibleWork)}, at a target of {@code picker}.
+   *
+   * @since 0.5.0
+   */
+  public <T, R, X extends Exception> R callInterruptibly(
+      Picker<T> picker, InterruptibleTargetWork<T, R, X> work) throws X, InterruptedException {
+    TargetWork<T, R, Exception> untyped = Objects.requireNonNull(work, "work")::call;
+    return answer(Objects.requireNonNull(picker, "picker"), untyped);
   }
 
   /**
@@ -473,7 +517,8 @@ public final class Guard implements Measured {
   static boolean isNobodyWaiting(Throwable failure) {
     return failure instanceof InterruptedException
         || (failure instanceof CancellationException
-                || failure instanceof ClosedByInterruptException)
+                || failure instanceof ClosedByInterruptException
+                || failure.getCause() instanceof InterruptedException)
             && Interrupter.isInterrupted();
   }
 

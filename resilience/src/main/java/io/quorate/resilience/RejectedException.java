@@ -1,7 +1,6 @@
 package io.quorate.resilience;
 
 import java.time.Duration;
-import java.util.function.BooleanSupplier;
 
 /**
  * A call was refused here, before it was sent: it has had no effect and never will. Refusals do
@@ -11,9 +10,9 @@ import java.util.function.BooleanSupplier;
  * <p>Made to be cheap: no stack trace, and the message is put together when it is asked for. Once
  * serialised, a refusal keeps its words alone.
  */
-public abstract class RejectedException extends RuntimeException implements BooleanSupplier {
+public abstract sealed class RejectedException extends GuardException {
   private RejectedException(String message) {
-    super(message, null, false, false);
+    super(message, false);
   }
 
   /**
@@ -31,14 +30,9 @@ public abstract class RejectedException extends RuntimeException implements Bool
   }
 
   /** Always false: the call was not sent. */
+  @Override
   public final boolean mayHaveTakenEffect() {
     return false;
-  }
-
-  /** The same as {@link #mayHaveTakenEffect}, for code that does not depend on this module. */
-  @Override
-  public final boolean getAsBoolean() {
-    return mayHaveTakenEffect();
   }
 
   /** In how long another try may be let in, as far as is known now; 0 if it is not. */

@@ -1,9 +1,7 @@
 package io.quorate.resilience;
 
-import java.util.function.BooleanSupplier;
-
 /** An attempt, or the call as a whole, took too long. It may have taken effect, or may yet. */
-public final class TimedOutException extends RuntimeException implements BooleanSupplier {
+public final class TimedOutException extends GuardException {
   private final boolean deadline;
 
   /** The time that the attempt had. */
@@ -15,22 +13,15 @@ public final class TimedOutException extends RuntimeException implements Boolean
             + name
             + " after "
             + DurationFormatter.text(nanos),
-        null,
-        true,
-        false);
+        true);
     this.deadline = deadline;
     this.nanos = nanos;
   }
 
   /** Always true: the call may have been sent. */
+  @Override
   public boolean mayHaveTakenEffect() {
     return true;
-  }
-
-  /** The same as {@link #mayHaveTakenEffect}, for code that does not depend on this module. */
-  @Override
-  public boolean getAsBoolean() {
-    return mayHaveTakenEffect();
   }
 
   /** Returns whether the time of the whole call is up, not only that of one attempt. */

@@ -15,6 +15,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ReplyFuture;
+import io.quorate.core.callback.ResourceClaim;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import java.util.Iterator;
@@ -132,7 +133,9 @@ final class SharedLimitDriver {
   /** Waits for permits until the timeout, or until {@code callerClosed} is true. */
   CompletableFuture<Boolean> acquire(
       long permits, long timeoutNanos, BooleanSupplier callerClosed) {
-    Waiting caller = new Waiting(permits, new ReplyFuture<>(environment), callerClosed);
+    ResourceClaim<Boolean> granted = new ResourceClaim<>(environment);
+    Waiting caller = new Waiting(permits, granted, callerClosed);
+    granted.whenAbandoned(() -> scope.execute(this::serve));
     demand.asked(permits);
     scope.execute(() -> {
       waiting.put(caller, scope.schedule(timeoutNanos, () -> expire(caller)));

@@ -1,5 +1,7 @@
 package io.quorate.consensus.election;
 
+import io.quorate.consensus.store.BlockingAction;
+import io.quorate.consensus.store.BlockingWork;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.Versioned;
@@ -80,8 +82,39 @@ public final class DistributedLock {
   public <T> CompletableFuture<T> withLock(
       Duration timeout, Function<? super Held, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
-    return new ScopedResourceUse<Held>(store.environment(), name, held -> held.kept)
-        .run(request(timeout, kept -> {}), work);
+    return use().run(request(timeout, kept -> {}), work);
+  }
+
+  /**
+   * Waits for the lock, runs {@code work} on the calling thread, and releases the lock. An
+   * interrupt ends the wait, withdraws the request, and stays set. Closing treats the work as that
+   * of {@link #withLock}. Use that method for work that returns a future: this one does not wait
+   * for it.
+   *
+   * @throws RefusedException if the work did not run: the lock did not become free within {@code
+   *     timeout}, or the wait was interrupted
+   * @throws IndeterminateException in the cases that {@link #withLock} names
+   * @since 0.5.0
+   */
+  public <T, X extends Exception> T callWithLock(
+      Duration timeout, BlockingWork<? super Held, T, X> work) throws X {
+    Objects.requireNonNull(work, "work");
+    return use().call(request(timeout, kept -> {}), work);
+  }
+
+  /**
+   * As {@link #callWithLock}, for work without a result.
+   *
+   * @since 0.5.0
+   */
+  public <X extends Exception> void runWithLock(
+      Duration timeout, BlockingAction<? super Held, X> work) throws X {
+    Objects.requireNonNull(work, "work");
+    use().callAction(request(timeout, kept -> {}), work);
+  }
+
+  private ScopedResourceUse<Held> use() {
+    return new ScopedResourceUse<>(store.environment(), name, held -> held.kept);
   }
 
   /** Takes the lock if it is free; empty if it is not, or if others wait for it. */

@@ -108,8 +108,39 @@ public final class SharedSemaphore {
   public <T> CompletableFuture<T> withPermits(
       int count, Duration timeout, Function<? super Kept, ? extends CompletionStage<T>> work) {
     Objects.requireNonNull(work, "work");
-    return new ScopedResourceUse<Kept>(access.environment(), "a permit", Function.identity())
-        .run(request(count, timeout, kept -> {}), work);
+    return use().run(request(count, timeout, kept -> {}), work);
+  }
+
+  /**
+   * Waits for {@code count} permits, runs {@code work} on the calling thread, and releases the
+   * permits. An interrupt ends the wait, withdraws the request, and stays set. Closing treats the
+   * work as that of {@link #withPermits}. Use that method for work that returns a future: this one
+   * does not wait for it.
+   *
+   * @throws RefusedException if the work did not run: the permits were not available within {@code
+   *     timeout}, or the wait was interrupted
+   * @throws IndeterminateException in the cases that {@link #withPermits} names
+   * @since 0.5.0
+   */
+  public <T, X extends Exception> T callWithPermits(
+      int count, Duration timeout, BlockingWork<? super Kept, T, X> work) throws X {
+    Objects.requireNonNull(work, "work");
+    return use().call(request(count, timeout, kept -> {}), work);
+  }
+
+  /**
+   * As {@link #callWithPermits}, for work without a result.
+   *
+   * @since 0.5.0
+   */
+  public <X extends Exception> void runWithPermits(
+      int count, Duration timeout, BlockingAction<? super Kept, X> work) throws X {
+    Objects.requireNonNull(work, "work");
+    use().callAction(request(count, timeout, kept -> {}), work);
+  }
+
+  private ScopedResourceUse<Kept> use() {
+    return new ScopedResourceUse<>(access.environment(), "a permit", Function.identity());
   }
 
   /** Takes {@code count} permits if they are free and no caller waits; otherwise takes none. */

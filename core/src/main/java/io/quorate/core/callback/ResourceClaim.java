@@ -52,6 +52,13 @@ public final class ResourceClaim<T> extends ClaimStage<T> {
     return claim;
   }
 
+  /** Cancels {@code future} if it is a claim or one of its dependent stages. */
+  public static void withdraw(CompletableFuture<?> future) {
+    if (future instanceof ClaimStage<?> request) {
+      request.cancel(false);
+    }
+  }
+
   /** Returns whether the caller has ended this future, or all its dependent stages. */
   public boolean isGivenUp() {
     ResourceClaim<?> receiver = outer;
