@@ -214,12 +214,12 @@ final class EffectLog {
   }
 
   private static long bytesOf(BrokerEffect effect) {
-    if (effect instanceof BrokerEffect.Deliver delivery) {
-      return EFFECT_BYTES + delivery.sizeBytes();
-    } else if (effect instanceof BrokerEffect.DeliverRun run) {
-      return (long) EFFECT_BYTES * run.count() + run.sizeBytes();
-    }
-    return Math.max(EFFECT_BYTES, replyBytesOf(effect));
+    return switch (effect) {
+      case BrokerEffect.Deliver delivery -> EFFECT_BYTES + delivery.sizeBytes();
+      case BrokerEffect.DeliverRun run -> (long) EFFECT_BYTES * run.count() + run.sizeBytes();
+      case BrokerEffect.Answered _ -> replyBytesOf(effect);
+      case BrokerEffect.Missed _, BrokerEffect.Assign _, BrokerEffect.Ended _ -> EFFECT_BYTES;
+    };
   }
 
   private static long replyBytesOf(BrokerEffect effect) {

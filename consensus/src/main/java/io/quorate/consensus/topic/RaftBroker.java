@@ -78,25 +78,44 @@ final class RaftBroker implements BrokerConnection, WindowedBroker, ClientSessio
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration timeout) {
     fast.observe(command, this);
     Supplier<CompletableFuture<List<Outcome>>> submission = () -> submitNow(command, timeout);
-    if (command instanceof BrokerCommand.Create create) {
-      return sizes.requireRoom(create.topic(), create.options(), submission);
-    }
-    if (command instanceof BrokerCommand.Change change) {
-      return sizes
-          .requireRoom(change.topic(), change.options(), submission)
-          .thenCompose(changed -> RetentionEnforcer.enforce(this, change.topic(), changed));
-    }
-    if (command instanceof BrokerCommand.Subscribe wish) {
-      level.precede(timeout);
-      return WallTimeConverter.startsInTime(wish)
-          ? node.read(machine -> machine.locate(wish), Read.LINEARIZABLE)
-              .thenCompose(located -> subscribe(located, timeout))
-          : subscribe(wish, timeout);
-    }
-    if (command instanceof BrokerCommand.Schedule) {
-      return admission.admit(command, () -> schedule(command, timeout));
-    }
-    return admission.admit(command, submission);
+    return switch (command) {
+      case BrokerCommand.Publish _, BrokerCommand.Settle _ -> admission.admit(command, submission);
+      case BrokerCommand.Create(String topic, var options) ->
+          sizes.requireRoom(topic, options, submission);
+      case BrokerCommand.Change(String topic, var options) ->
+          sizes
+              .requireRoom(topic, options, submission)
+              .thenCompose(changed -> RetentionEnforcer.enforce(this, topic, changed));
+      case BrokerCommand.Subscribe wish -> {
+        level.precede(timeout);
+        yield WallTimeConverter.startsInTime(wish)
+            ? node.read(machine -> machine.locate(wish), Read.LINEARIZABLE)
+                .thenCompose(located -> subscribe(located, timeout))
+            : subscribe(wish, timeout);
+      }
+      case BrokerCommand.Schedule _ -> admission.admit(command, () -> schedule(command, timeout));
+      case BrokerCommand.Delete _,
+          BrokerCommand.Trim _,
+          BrokerCommand.ReadAhead _,
+          BrokerCommand.Load _,
+          BrokerCommand.Seek _,
+          BrokerCommand.Describe _,
+          BrokerCommand.DropGroup _,
+          BrokerCommand.Clock _,
+          BrokerCommand.Ask _,
+          BrokerCommand.Answer _,
+          BrokerCommand.OpenSession _,
+          BrokerCommand.KeepAlive _,
+          BrokerCommand.CloseSession _,
+          BrokerCommand.Resume _,
+          BrokerCommand.Restrict _,
+          BrokerCommand.Unsubscribe _,
+          BrokerCommand.Upgrade _,
+          BrokerCommand.Dismiss _,
+          BrokerCommand.Requeue _,
+          BrokerCommand.Tick _ ->
+          admission.admit(command, submission);
+    };
   }
 
   /** Submits a command of a restore, without waiting for memory. */

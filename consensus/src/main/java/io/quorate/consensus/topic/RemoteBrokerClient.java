@@ -107,39 +107,55 @@ final class RemoteBrokerClient implements BrokerConnection, WindowedBroker {
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration maxWait) {
     creditRequester.observe(command, this);
-    if (command instanceof BrokerCommand.OpenSession open) {
-      return open(open, maxWait);
-    }
-    if (command instanceof BrokerCommand.Schedule schedule && !knowsTime) {
-      long beganNanos = scope.nowNanos();
-      return enableScheduling(schedule.topic(), maxWait)
-          .thenCompose(enabled -> outbound.submit(command, left(maxWait, beganNanos)));
-    }
-    if (runsOnMember(command)) {
-      return members.submit(command, maxWait);
-    }
-    if (command instanceof BrokerCommand.Subscribe wish) {
-      long beganNanos = scope.nowNanos();
-      return wish.credits() == 1
-          ? subscribe(wish, maxWait)
-          : meanBytes(wish.pattern())
-              .thenCompose(bytes -> subscribe(credits.fit(wish, bytes), left(maxWait, beganNanos)));
-    }
-    return command instanceof BrokerCommand.Create create
-        ? sizes.requireRoom(
-            create.topic(), create.options(), () -> outbound.submit(command, maxWait))
-        : outbound.submit(command, maxWait);
+    return switch (command) {
+      case BrokerCommand.Publish _, BrokerCommand.Settle _ -> outbound.submit(command, maxWait);
+      case BrokerCommand.OpenSession open -> open(open, maxWait);
+      case BrokerCommand.Schedule schedule -> schedule(schedule, maxWait);
+      case BrokerCommand.Subscribe wish -> subscribeWithFittingCredits(wish, maxWait);
+      case BrokerCommand.Create(String topic, var options) ->
+          sizes.requireRoom(topic, options, () -> outbound.submit(command, maxWait));
+      // A member submits these, with its own checks.
+      case BrokerCommand.Change _,
+          BrokerCommand.Delete _,
+          BrokerCommand.Trim _,
+          BrokerCommand.Seek _,
+          BrokerCommand.Load _,
+          BrokerCommand.Clock _,
+          BrokerCommand.ReadAhead _ ->
+          members.submit(command, maxWait);
+      case BrokerCommand.Describe _,
+          BrokerCommand.DropGroup _,
+          BrokerCommand.Ask _,
+          BrokerCommand.Answer _,
+          BrokerCommand.KeepAlive _,
+          BrokerCommand.CloseSession _,
+          BrokerCommand.Resume _,
+          BrokerCommand.Restrict _,
+          BrokerCommand.Unsubscribe _,
+          BrokerCommand.Upgrade _,
+          BrokerCommand.Dismiss _,
+          BrokerCommand.Requeue _,
+          BrokerCommand.Tick _ ->
+          outbound.submit(command, maxWait);
+    };
   }
 
-  /** Returns whether a member submits {@code command}, with that member's own checks. */
-  private static boolean runsOnMember(BrokerCommand command) {
-    return command instanceof BrokerCommand.Change
-        || command instanceof BrokerCommand.Delete
-        || command instanceof BrokerCommand.Trim
-        || command instanceof BrokerCommand.Seek
-        || command instanceof BrokerCommand.Load
-        || command instanceof BrokerCommand.Clock
-        || command instanceof BrokerCommand.ReadAhead;
+  private CompletableFuture<List<Outcome>> schedule(
+      BrokerCommand.Schedule schedule, Duration maxWait) {
+    long beganNanos = scope.nowNanos();
+    return knowsTime
+        ? outbound.submit(schedule, maxWait)
+        : enableScheduling(schedule.topic(), maxWait)
+            .thenCompose(_ -> outbound.submit(schedule, left(maxWait, beganNanos)));
+  }
+
+  private CompletableFuture<List<Outcome>> subscribeWithFittingCredits(
+      BrokerCommand.Subscribe wish, Duration maxWait) {
+    long beganNanos = scope.nowNanos();
+    return wish.credits() == 1
+        ? subscribe(wish, maxWait)
+        : meanBytes(wish.pattern())
+            .thenCompose(bytes -> subscribe(credits.fit(wish, bytes), left(maxWait, beganNanos)));
   }
 
   /** A member must know the receiver of the session's effects before the group has the session. */

@@ -68,12 +68,12 @@ final class SessionFeed implements ClientFacingHandler, AutoCloseable {
         next,
         (result, failure) -> {
           hold.cancel();
-          if (result instanceof EffectLog.Found found) {
-            request.respond(encode(found, scope.nowNanos() - arrivedNanos));
-          } else if (result instanceof EffectLog.Forgotten) {
-            request.respond(FeedFrames.unknown());
-          } else {
-            request.refuse(failure == null ? "this member is behind" : failure.toString());
+          switch (result) {
+            case EffectLog.Found found ->
+                request.respond(encode(found, scope.nowNanos() - arrivedNanos));
+            case EffectLog.Forgotten() -> request.respond(FeedFrames.unknown());
+            case EffectLog.Behind() -> request.refuse("this member is behind");
+            case null -> request.refuse(String.valueOf(failure));
           }
         });
   }

@@ -30,15 +30,13 @@ sealed interface TopicResult {
         @Override
         public void write(ByteWriter out, TopicResult result) {
           out.int8(VERSION);
-          if (result instanceof Applied applied) {
-            out.int8(0).varint(applied.outcomes.size());
-            applied.outcomes.forEach(each -> Outcome.CODEC.write(out, each));
-          } else if (result instanceof OutOfOrder) {
-            out.int8(1);
-          } else if (result instanceof Superseded) {
-            out.int8(2);
-          } else {
-            throw new AssertionError("unhandled result " + result);
+          switch (result) {
+            case Applied(var outcomes) -> {
+              out.int8(0).varint(outcomes.size());
+              outcomes.forEach(each -> Outcome.CODEC.write(out, each));
+            }
+            case OutOfOrder _ -> out.int8(1);
+            case Superseded _ -> out.int8(2);
           }
         }
 

@@ -120,8 +120,8 @@ class TopicMutantTest {
               List.of("stored twice")),
           new Bug(
               "a subscriber is not told what was dropped",
-              BUS + "broker.Cursor",
-              "        missed(next, log.start(), Gap.Reason.RETENTION);\n",
+              BUS + "broker.CursorDispatcher",
+              "cursor.missed(cursor.next, cursor.log.start(), Gap.Reason.RETENTION);",
               "",
               List.of("was not told")),
           new Bug(

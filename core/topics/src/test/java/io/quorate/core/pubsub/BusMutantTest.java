@@ -62,20 +62,20 @@ class BusMutantTest {
             "p33_a_sequence_below_the_window_is_neither_stored_nor_called_stored"),
         bug(
             "what retention has dropped is not reported",
-            "broker.Cursor",
-            "missed(next, log.start(), Gap.Reason.RETENTION);",
+            "broker.CursorDispatcher",
+            "cursor.missed(cursor.next, cursor.log.start(), Gap.Reason.RETENTION);",
             "",
             "messages_older_than_the_retention_are_dropped_and_reported"),
         bug(
             "what is given up is not reported",
-            "broker.Cursor",
-            "missed(message.sequence, message.sequence + 1, Gap.Reason.GIVEN_UP);",
+            "broker.FailedMessageHandler",
+            "cursor.missed(message.sequence, message.sequence + 1, Gap.Reason.GIVEN_UP);",
             "",
             "what_is_given_up_without_a_dead_letter_topic_is_reported"),
         bug(
             "what a lost member had is not reported",
-            "broker.Cursor",
-            "missed(lostFrom, lostTo, Gap.Reason.UNCONFIRMED);",
+            "broker.CursorDispatcher",
+            "cursor.missed(cursor.lostFrom, cursor.lostTo, Gap.Reason.UNCONFIRMED);",
             "",
             "what_a_lost_member_of_a_memory_group_had_is_reported_to_the_next"),
         bug(
@@ -111,13 +111,13 @@ class BusMutantTest {
         bug(
             "a failed message holds back all keys",
             "broker.Cursor",
-            "for (Unsettled later : unsettledOf(message.key)) {",
-            "for (Unsettled later : unsettled().values()) {",
+            "for (UnsettledMessage later : unsettledOf(message.key)) {",
+            "for (UnsettledMessage later : unsettled().values()) {",
             "a_failed_message_rewinds_its_key_and_no_other"),
         bug(
             "a poison message comes for ever",
-            "broker.Cursor",
-            "if (attemptsLeft(message) <= 0 || isInTheWay(message)) {",
+            "broker.FailedMessageHandler",
+            "if (attemptsLeft(message) <= 0) {",
             "if (false) {",
             "p31_a_poison_message_becomes_a_dead_letter_with_its_reason_and_does_not_block"),
         bug(
@@ -170,9 +170,9 @@ class BusMutantTest {
             "a_subscription_that_was_lost_is_given_what_was_held_back_behind_a_message_of_its"),
         bug(
             "what is held back is not said",
-            "broker.Cursor",
-            "passedOver.isEmpty() ? next : passedOver.first();",
-            "next;",
+            "broker.CursorDispatcher",
+            "cursor.passedOver.isEmpty() ? cursor.next : cursor.passedOver.first();",
+            "cursor.next;",
             "each_delivery_says_from_where_on_something_is_held_back"),
         bug(
             "a topic created anew is taken for the former one",
@@ -188,7 +188,7 @@ class BusMutantTest {
             "acknowledgements_said_as_one_settle_what_counts_and_name_what_does_not"),
         bug(
             "a new owner overtakes the former one",
-            "broker.Cursor",
+            "broker.PartitionHandover",
             "busyKeys.add(message.key);",
             "",
             "a_key_waits_for_the_former_owner_of_its_partition"),
@@ -212,15 +212,15 @@ class BusMutantTest {
             "a_broadcast_outlives_its_listener"),
         bug(
             "a new message overtakes the backlog of its key",
-            "broker.Cursor",
-            " || backlogs.takes(entry.key())",
+            "broker.CursorDispatcher",
+            "|| cursor.backlogs.takes(entry.key())",
             "",
             "keys_with_backlogs_get_each_message_once_and_in_order"),
         bug(
             "a lease does not end",
             "broker.BrokerMachine",
             "end(session, true, \"lease has run out\");",
-            "",
+            "{}",
             "p31_a_fenced_member_cannot_settle_what_another_member_has_now"));
   }
 

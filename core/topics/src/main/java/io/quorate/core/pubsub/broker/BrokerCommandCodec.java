@@ -104,83 +104,79 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
   @Override
   public void write(ByteWriter out, BrokerCommand command) {
     out.int8(VERSION);
-    if (command instanceof BrokerCommand.Publish publish) {
-      Fields.write(out.int8(3).text(publish.topic()), publish.stamp());
-      out.varint(publish.messages().size());
-      write(out, publish.messages());
-    } else if (command instanceof BrokerCommand.Schedule schedule) {
-      Fields.write(out.int8(18).text(schedule.topic()), schedule.stamp());
-      out.varint(schedule.messages().size());
-      for (Message message : schedule.messages()) {
-        out.varint(message.deliverAt().map(Instant::toEpochMilli).orElse(0L));
+    switch (command) {
+      case BrokerCommand.Publish(String topic, var stamp, List<Message> all) -> {
+        Fields.write(out.int8(3).text(topic), stamp);
+        write(out.varint(all.size()), all);
+      }
+      case BrokerCommand.Settle(String session, var settlements) -> {
+        out.int8(15).text(session).varint(settlements.size());
+        settlements.forEach(each -> write(out, each));
+      }
+      case BrokerCommand.Schedule schedule -> write(out.int8(18), schedule);
+      case BrokerCommand.Clock(long wallMillis) -> out.int8(19).varint(wallMillis);
+      case BrokerCommand.Create(String topic, var options) ->
+          Fields.write(out.int8(1).text(topic), options);
+      case BrokerCommand.DropGroup(String topic, String group) ->
+          out.int8(2).text(topic).text(group);
+      case BrokerCommand.Ask(String topic, Message message, var replyTo) -> {
+        messages.write(out.int8(4).text(topic), message);
+        Fields.write(out, replyTo);
+      }
+      case BrokerCommand.Answer(var replyTo, Message message) -> {
+        Fields.write(out.int8(5), replyTo);
         messages.write(out, message);
       }
-    } else if (command instanceof BrokerCommand.Clock clock) {
-      out.int8(19).varint(clock.wallMillis());
-    } else if (command instanceof BrokerCommand.Settle settle) {
-      out.int8(15).text(settle.session()).varint(settle.settlements().size());
-      settle.settlements().forEach(each -> write(out, each));
-    } else if (command instanceof BrokerCommand.Create create) {
-      Fields.write(out.int8(1).text(create.topic()), create.options());
-    } else if (command instanceof BrokerCommand.DropGroup drop) {
-      out.int8(2).text(drop.topic()).text(drop.group());
-    } else if (command instanceof BrokerCommand.Ask ask) {
-      messages.write(out.int8(4).text(ask.topic()), ask.message());
-      Fields.write(out, ask.replyTo());
-    } else if (command instanceof BrokerCommand.Answer answer) {
-      Fields.write(out.int8(5), answer.replyTo());
-      messages.write(out, answer.message());
-    } else if (command instanceof BrokerCommand.OpenSession open) {
-      out.int8(6).text(open.session()).varint(open.leaseMillis());
-    } else if (command instanceof BrokerCommand.KeepAlive keepAlive) {
-      out.int8(7).text(keepAlive.session());
-    } else if (command instanceof BrokerCommand.CloseSession close) {
-      out.int8(8).text(close.session());
-    } else if (command instanceof BrokerCommand.Resume resume) {
-      out.int8(9).text(resume.session());
-    } else if (command instanceof BrokerCommand.Subscribe subscribe) {
-      write(out.int8(subscribe.readOnly() ? 24 : 10), subscribe);
-    } else if (command instanceof BrokerCommand.Restrict restrict) {
-      out.int8(25).text(restrict.session()).varint(restrict.subscription());
-      out.bool(restrict.readOnly());
-    } else if (command instanceof BrokerCommand.Unsubscribe unsubscribe) {
-      out.int8(11).text(unsubscribe.session()).varint(unsubscribe.subscription());
-    } else if (command instanceof BrokerCommand.Tick) {
-      out.int8(13);
-    } else if (command instanceof BrokerCommand.Describe describe) {
-      out.int8(14).text(describe.topic());
-    } else if (command instanceof BrokerCommand.Delete delete) {
-      out.int8(16).text(delete.topic());
-    } else if (command instanceof BrokerCommand.Change change) {
-      Fields.write(out.int8(17).text(change.topic()), change.options());
-    } else if (command instanceof BrokerCommand.Upgrade upgrade) {
-      out.int8(27).varint(upgrade.level());
-    } else if (command instanceof BrokerCommand.Requeue requeue) {
-      messages.write(out.int8(28), requeue.letter());
-    } else if (command instanceof BrokerCommand.Dismiss dismiss) {
-      out.int8(29).text(dismiss.topic()).varint(dismiss.partition());
-      out.varint(dismiss.sequences().size());
-      dismiss.sequences().forEach(out::varint);
-    } else if (command instanceof BrokerCommand.Trim trim) {
-      out.int8(20).text(trim.topic());
-    } else if (command instanceof BrokerCommand.ReadAhead ahead) {
-      out.int8(26).text(ahead.session()).varint(ahead.subscription()).varint(ahead.bytes());
-    } else if (command instanceof BrokerCommand.Load load) {
-      out.int8(load.sequences().isEmpty() ? 21 : 23);
-      out.text(load.topic()).varint(load.partition()).varint(load.settledBy().size());
-      load.settledBy().forEach(out::text);
-      out.varint(load.messages().size());
-      load.messages().forEach(message -> messages.write(out, message));
-      if (!load.sequences().isEmpty()) {
-        out.varint(load.sequences().size());
-        load.sequences().forEach(out::varint);
-      }
-    } else if (command instanceof BrokerCommand.Seek seek) {
-      out.int8(22).text(seek.topic()).text(seek.group()).varint(seek.sequences().size());
-      seek.sequences().forEach(out::varint);
-    } else {
-      throw new AssertionError("unhandled command " + command);
+      case BrokerCommand.OpenSession(String session, long leaseMillis) ->
+          out.int8(6).text(session).varint(leaseMillis);
+      case BrokerCommand.KeepAlive(String session) -> out.int8(7).text(session);
+      case BrokerCommand.CloseSession(String session) -> out.int8(8).text(session);
+      case BrokerCommand.Resume(String session) -> out.int8(9).text(session);
+      case BrokerCommand.Subscribe wish -> write(out.int8(wish.readOnly() ? 24 : 10), wish);
+      case BrokerCommand.Restrict(String session, long subscription, boolean readOnly) ->
+          out.int8(25).text(session).varint(subscription).bool(readOnly);
+      case BrokerCommand.Unsubscribe(String session, long subscription) ->
+          out.int8(11).text(session).varint(subscription);
+      case BrokerCommand.Tick() -> out.int8(13);
+      case BrokerCommand.Describe(String topic) -> out.int8(14).text(topic);
+      case BrokerCommand.Delete(String topic) -> out.int8(16).text(topic);
+      case BrokerCommand.Change(String topic, var options) ->
+          Fields.write(out.int8(17).text(topic), options);
+      case BrokerCommand.Upgrade(int level) -> out.int8(27).varint(level);
+      case BrokerCommand.Requeue(Message letter) -> messages.write(out.int8(28), letter);
+      case BrokerCommand.Dismiss(String topic, int partition, List<Long> sequences) ->
+          writeSequences(out.int8(29).text(topic).varint(partition), sequences);
+      case BrokerCommand.Trim(String topic) -> out.int8(20).text(topic);
+      case BrokerCommand.ReadAhead(String session, long subscription, int bytes) ->
+          out.int8(26).text(session).varint(subscription).varint(bytes);
+      case BrokerCommand.Load load -> write(out.int8(load.sequences().isEmpty() ? 21 : 23), load);
+      case BrokerCommand.Seek(String topic, String group, List<Long> sequences) ->
+          writeSequences(out.int8(22).text(topic).text(group), sequences);
     }
+  }
+
+  private void write(ByteWriter out, BrokerCommand.Schedule schedule) {
+    Fields.write(out.text(schedule.topic()), schedule.stamp());
+    out.varint(schedule.messages().size());
+    for (Message message : schedule.messages()) {
+      out.varint(message.deliverAt().map(Instant::toEpochMilli).orElse(0L));
+      messages.write(out, message);
+    }
+  }
+
+  private void write(ByteWriter out, BrokerCommand.Load load) {
+    out.text(load.topic()).varint(load.partition()).varint(load.settledBy().size());
+    load.settledBy().forEach(out::text);
+    out.varint(load.messages().size());
+    load.messages().forEach(message -> messages.write(out, message));
+    if (!load.sequences().isEmpty()) {
+      writeSequences(out, load.sequences());
+    }
+  }
+
+  private static void writeSequences(ByteWriter out, List<Long> sequences) {
+    out.varint(sequences.size());
+    sequences.forEach(out::varint);
   }
 
   private void write(ByteWriter out, List<Message> all) {

@@ -30,7 +30,7 @@ final class BrokerConsumerGroup {
   /** True if a {@linkplain BrokerSubscription#isWorker worker} has been a member. */
   boolean hasConsumers;
 
-  /** False if no unsettled message {@linkplain Cursor.Unsettled#backsOff backs off}. */
+  /** False if no unsettled message {@linkplain UnsettledMessage#backsOff backs off}. */
   boolean backsOff;
 
   /** True only if the topic is among the {@link BrokerSubscription#busyTopics} of every member. */
@@ -91,10 +91,10 @@ final class BrokerConsumerGroup {
       BrokerSubscription owner = owners[cursor.partition];
       BrokerSubscription former = cursor.owner;
       if (owner != former) {
-        cursor.assign(owner, generation, formerFailed && former != null);
+        PartitionHandover.assign(cursor, owner, generation, formerFailed && former != null);
       }
       if (topic.turn.upgraded) {
-        cursor.handOver(formerFailed);
+        PartitionHandover.handOver(cursor, formerFailed);
       }
       if (owner != former) {
         ReadOnlySubscriberRules.followOwner(cursor);

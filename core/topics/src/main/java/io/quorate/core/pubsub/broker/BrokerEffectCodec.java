@@ -44,33 +44,32 @@ public final class BrokerEffectCodec implements Codec<BrokerEffect> {
   @Override
   public void write(ByteWriter out, BrokerEffect effect) {
     out.int8(VERSION);
-    if (effect instanceof BrokerEffect.Deliver deliver) {
-      write(out.int8(6).text(effect.session()), deliver);
-    } else if (effect instanceof BrokerEffect.Missed missed) {
-      Gap gap = missed.gap();
-      out.int8(2)
-          .text(effect.session())
-          .varint(missed.subscription())
-          .text(gap.topic())
-          .varint(gap.partition())
-          .varint(gap.fromSequence())
-          .varint(gap.toSequence())
-          .int8(gap.reason().ordinal());
-    } else if (effect instanceof BrokerEffect.Assign assign) {
-      out.int8(3)
-          .text(effect.session())
-          .varint(assign.subscription())
-          .text(assign.topic())
-          .varint(assign.generation())
-          .varint(assign.partitions().size());
-      assign.partitions().forEach(out::varint);
-    } else if (effect instanceof BrokerEffect.Answered answered) {
-      out.int8(4).text(effect.session()).varint(answered.correlation());
-      messages.write(out, answered.message());
-    } else if (effect instanceof BrokerEffect.Ended ended) {
-      out.int8(5).text(effect.session()).text(ended.reason());
-    } else {
-      throw new AssertionError("unhandled effect " + effect);
+    switch (effect) {
+      case BrokerEffect.Deliver deliver -> write(out.int8(6).text(effect.session()), deliver);
+      case BrokerEffect.DeliverRun run ->
+          throw new AssertionError("a run is sent as its single deliveries, was " + run);
+      case BrokerEffect.Missed(String session, long subscription, Gap gap) ->
+          out.int8(2)
+              .text(session)
+              .varint(subscription)
+              .text(gap.topic())
+              .varint(gap.partition())
+              .varint(gap.fromSequence())
+              .varint(gap.toSequence())
+              .int8(gap.reason().ordinal());
+      case BrokerEffect.Assign assign -> {
+        out.int8(3)
+            .text(assign.session())
+            .varint(assign.subscription())
+            .text(assign.topic())
+            .varint(assign.generation())
+            .varint(assign.partitions().size());
+        assign.partitions().forEach(out::varint);
+      }
+      case BrokerEffect.Answered(String session, long correlation, var message) ->
+          messages.write(out.int8(4).text(session).varint(correlation), message);
+      case BrokerEffect.Ended(String session, String reason) ->
+          out.int8(5).text(session).text(reason);
     }
   }
 

@@ -26,6 +26,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -256,136 +257,104 @@ public final class BrokerMachine {
   }
 
   private void timePassed(Timed due) {
-    if (due instanceof BrokerSession session) {
-      end(session, true, "lease has run out");
-    } else if (due instanceof Cursor cursor) {
-      cursor.timePassed();
-      turn.agenda.update(cursor);
-    } else if (due instanceof ScheduledMessageQueue waiting) {
-      waiting.timePassed(turn.nowMillis);
-      turn.agenda.update(waiting);
-    } else if (due instanceof BrokerTopic.Partition partition) {
-      partition.timePassed(turn.nowMillis);
-      turn.agenda.update(partition);
-    } else {
-      throw new AssertionError("unhandled " + due);
+    switch (due) {
+      case BrokerSession session -> end(session, true, "lease has run out");
+      case Cursor cursor -> {
+        cursor.timePassed();
+        turn.agenda.update(cursor);
+      }
+      case ScheduledMessageQueue waiting -> {
+        waiting.timePassed(turn.nowMillis);
+        turn.agenda.update(waiting);
+      }
+      case BrokerTopic.Partition partition -> {
+        partition.timePassed(turn.nowMillis);
+        turn.agenda.update(partition);
+      }
     }
   }
 
   private List<Outcome> carryOut(BrokerCommand command) {
-    if (command instanceof BrokerCommand.Publish publish) {
-      return publish(publish);
-    }
-    if (command instanceof BrokerCommand.Schedule schedule) {
-      return schedule(schedule);
-    }
-    if (command instanceof BrokerCommand.Settle settle) {
-      return settle(settle);
-    }
-    return List.of(carryOutOne(command));
+    return switch (command) {
+      case BrokerCommand.Publish publish -> publish(publish);
+      case BrokerCommand.Settle settle -> settle(settle);
+      case BrokerCommand.Schedule schedule -> schedule(schedule);
+      case BrokerCommand.Create create -> List.of(create(create));
+      case BrokerCommand.Describe(String topic) -> List.of(describe(topic));
+      case BrokerCommand.DropGroup drop -> List.of(dropGroup(drop));
+      case BrokerCommand.Delete(String topic) ->
+          List.of(new TopicChangeHandler(turn).delete(topic));
+      case BrokerCommand.Trim(String topic) -> List.of(new TopicChangeHandler(turn).trim(topic));
+      case BrokerCommand.Change(String topic, TopicOptions options) ->
+          List.of(change(topic, options));
+      case BrokerCommand.Load load -> List.of(new TopicRepairHandler(turn).load(load));
+      case BrokerCommand.Seek seek -> List.of(new TopicRepairHandler(turn).seek(seek));
+      case BrokerCommand.Dismiss dismiss -> List.of(new TopicRepairHandler(turn).dismiss(dismiss));
+      case BrokerCommand.Requeue(var letter) -> List.of(new DeadLetterRouter(turn).requeue(letter));
+      case BrokerCommand.Ask ask -> List.of(ask(ask));
+      case BrokerCommand.Answer answer -> List.of(answer(answer));
+      case BrokerCommand.OpenSession open -> List.of(open(open));
+      case BrokerCommand.CloseSession(String session) -> List.of(closeSession(session));
+      case BrokerCommand.KeepAlive(String session) ->
+          List.of(withSubscriptions(session, BrokerSubscription::noteAlive));
+      case BrokerCommand.Resume(String session) ->
+          List.of(withSubscriptions(session, BrokerSubscription::resume));
+      case BrokerCommand.Subscribe wish ->
+          List.of(withSession(wish.session(), session -> subscribe(session, wish)));
+      case BrokerCommand.Unsubscribe wish ->
+          List.of(withSession(wish.session(), session -> unsubscribe(session, wish)));
+      case BrokerCommand.ReadAhead wish ->
+          List.of(withSession(wish.session(), session -> ExtraCredits.grant(session, wish)));
+      case BrokerCommand.Restrict restrict -> List.of(restrict(restrict));
+      case BrokerCommand.Clock(long wallMillis) -> List.of(setClock(wallMillis));
+      case BrokerCommand.Upgrade(int level) -> List.of(upgrade(level));
+      case BrokerCommand.Tick() -> List.of(Outcome.DONE);
+    };
   }
 
-  private Outcome carryOutOne(BrokerCommand command) {
-    if (command instanceof BrokerCommand.Create create) {
-      return create(create);
+  private Outcome describe(String name) {
+    BrokerTopic topic = turn.topics.get(name);
+    return topic == null ? noTopic(name) : new Outcome.Described(topic.options);
+  }
+
+  private Outcome change(String topic, TopicOptions options) {
+    return withDeadLetters(
+        topic, options, 0, () -> new TopicChangeHandler(turn).change(topic, options));
+  }
+
+  private Outcome closeSession(String name) {
+    BrokerSession session = sessions.get(name);
+    if (session != null) {
+      end(session, false, "closed");
     }
-    if (command instanceof BrokerCommand.Describe describe) {
-      BrokerTopic topic = turn.topics.get(describe.topic());
-      return topic == null ? noTopic(describe.topic()) : new Outcome.Described(topic.options);
-    }
-    if (command instanceof BrokerCommand.DropGroup drop) {
-      return dropGroup(drop);
-    }
-    if (command instanceof BrokerCommand.Delete delete) {
-      return new TopicChangeHandler(turn).delete(delete.topic());
-    }
-    if (command instanceof BrokerCommand.ReadAhead ahead) {
-      return withSession(ahead.session(), session -> ExtraCredits.grant(session, ahead));
-    }
-    if (command instanceof BrokerCommand.Trim trim) {
-      return new TopicChangeHandler(turn).trim(trim.topic());
-    }
-    if (command instanceof BrokerCommand.Load load) {
-      return new TopicRepairHandler(turn).load(load);
-    }
-    if (command instanceof BrokerCommand.Seek seek) {
-      return new TopicRepairHandler(turn).seek(seek);
-    }
-    if (command instanceof BrokerCommand.Change change) {
-      return withDeadLetters(
-          change.topic(),
-          change.options(),
-          0,
-          () -> new TopicChangeHandler(turn).change(change.topic(), change.options()));
-    }
-    if (command instanceof BrokerCommand.Ask ask) {
-      return ask(ask);
-    }
-    if (command instanceof BrokerCommand.Answer answer) {
-      return answer(answer);
-    }
-    if (command instanceof BrokerCommand.OpenSession open) {
-      return open(open);
-    }
-    if (command instanceof BrokerCommand.KeepAlive keepAlive) {
-      return withSession(
-          keepAlive.session(),
-          session -> {
-            session.subscriptions.values().forEach(BrokerSubscription::noteAlive);
-            return Outcome.DONE;
-          });
-    }
-    if (command instanceof BrokerCommand.CloseSession close) {
-      BrokerSession session = sessions.get(close.session());
-      if (session != null) {
-        end(session, false, "closed");
-      }
-      return Outcome.DONE;
-    }
-    if (command instanceof BrokerCommand.Resume resume) {
-      return withSession(
-          resume.session(),
-          session -> {
-            session.subscriptions.values().forEach(BrokerSubscription::resume);
-            return Outcome.DONE;
-          });
-    }
-    if (command instanceof BrokerCommand.Subscribe subscribe) {
-      return withSession(subscribe.session(), session -> subscribe(session, subscribe));
-    }
-    if (command instanceof BrokerCommand.Unsubscribe unsubscribe) {
-      return withSession(unsubscribe.session(), session -> unsubscribe(session, unsubscribe));
-    }
-    if (command instanceof BrokerCommand.Restrict restrict) {
-      turn.hasHadReaders = true;
-      Optional.ofNullable(sessions.get(restrict.session()))
-          .map(session -> session.subscriptions.get(restrict.subscription()))
-          .ifPresent(subscription -> subscription.restrict(restrict.readOnly()));
-      return Outcome.DONE;
-    }
-    if (command instanceof BrokerCommand.Clock clock) {
-      turn.level = 2;
-      turn.clockOffsetMillis = clock.wallMillis() - turn.nowMillis;
-      turn.topics.values().stream()
-          .map(topic -> topic.waiting)
-          .filter(Objects::nonNull)
-          .forEach(turn.agenda::update);
-      return Outcome.DONE;
-    }
-    if (command instanceof BrokerCommand.Upgrade upgrade) {
-      turn.hasRetryLevel |= upgrade.level() >= BrokerCommand.Upgrade.RETRY_LEVEL;
-      return upgrade();
-    }
-    if (command instanceof BrokerCommand.Requeue requeue) {
-      return new DeadLetterRouter(turn).requeue(requeue.letter());
-    }
-    if (command instanceof BrokerCommand.Dismiss dismiss) {
-      return new TopicRepairHandler(turn).dismiss(dismiss);
-    }
-    if (command instanceof BrokerCommand.Tick) {
-      return Outcome.DONE;
-    }
-    throw new AssertionError("unhandled command " + command);
+    return Outcome.DONE;
+  }
+
+  private Outcome withSubscriptions(String name, Consumer<BrokerSubscription> action) {
+    return withSession(
+        name,
+        session -> {
+          session.subscriptions.values().forEach(action);
+          return Outcome.DONE;
+        });
+  }
+
+  private Outcome restrict(BrokerCommand.Restrict restrict) {
+    turn.hasHadReaders = true;
+    Optional.ofNullable(sessions.get(restrict.session()))
+        .map(session -> session.subscriptions.get(restrict.subscription()))
+        .ifPresent(subscription -> subscription.restrict(restrict.readOnly()));
+    return Outcome.DONE;
+  }
+
+  private Outcome setClock(long wallMillis) {
+    turn.level = 2;
+    turn.clockOffsetMillis = wallMillis - turn.nowMillis;
+    turn.topics.values().stream()
+        .map(topic -> topic.waiting)
+        .filter(Objects::nonNull)
+        .forEach(turn.agenda::update);
+    return Outcome.DONE;
   }
 
   private Outcome create(BrokerCommand.Create create) {
@@ -431,7 +400,8 @@ public final class BrokerMachine {
     return outcome;
   }
 
-  private Outcome upgrade() {
+  private Outcome upgrade(int level) {
+    turn.hasRetryLevel |= level >= BrokerCommand.Upgrade.RETRY_LEVEL;
     if (!turn.upgraded) {
       turn.upgraded = true;
       // A bus answers an assignment with the offer to share work, which has had no effect so far.

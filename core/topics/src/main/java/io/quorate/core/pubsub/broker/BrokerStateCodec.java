@@ -25,9 +25,9 @@ import java.util.TreeSet;
  * Group        text key | varint generation | varint members | (text session | varint number)*
  *              | Cursor for each partition
  * Cursor       varint serial | varint next | varint generation | varint lostFrom | varint lostTo
- *              | bool owner? | [text session | varint number] | varint unsettled | Unsettled*
+ *              | bool owner? | [text session | varint number] | varint unsettled | UnsettledMessage*
  *              | varint held keys | (text key | varint n | (varint sequence)*)*
- * Unsettled    varint sequence | text key | int8 state | varint failures | varint attempts
+ * UnsettledMessage    varint sequence | text key | int8 state | varint failures | varint attempts
  *              | bool at? | [varint atMillis] | varint tag
  * then, for each subscription in order:
  *              varint outstanding | (varint tag | varint cursor | varint sequence)*
@@ -129,7 +129,7 @@ final class BrokerStateCodec {
     }
   }
 
-  private static void write(ByteWriter out, Cursor.Unsettled message) {
+  private static void write(ByteWriter out, UnsettledMessage message) {
     out.varint(message.sequence)
         .text(message.key)
         .int8(message.state.ordinal())
@@ -269,9 +269,11 @@ final class BrokerStateCodec {
   }
 
   private void readUnsettled(Cursor cursor) {
-    Cursor.Unsettled message =
-        new Cursor.Unsettled(
-            in.varint(), in.text(MAX_KEY_BYTES, "key"), Fields.constant(in, Cursor.State.values()));
+    UnsettledMessage message =
+        new UnsettledMessage(
+            in.varint(),
+            in.text(MAX_KEY_BYTES, "key"),
+            Fields.constant(in, UnsettledMessage.State.values()));
     message.failures = Fields.number(in);
     message.attempts = Fields.number(in);
     message.atMillis = in.bool() ? in.varint() : Timed.NEVER;

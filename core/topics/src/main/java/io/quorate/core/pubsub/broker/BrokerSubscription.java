@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -191,28 +192,10 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
    * only from which tag on deliveries count is of interest then.
    */
   Outcome settle(BrokerCommand.Settlement settlement) {
-    SubscriberNote note = SubscriberNoteCodec.decode(settlement).orElse(null);
-    if (turn.hasRetryLevel && note instanceof SubscriberNote.Threw(long tag, long delayMillis)) {
-      return withDelivery(tag, (_, message) -> message.retryDelayMillis = (int) delayMillis);
+    Optional<Outcome> answer = SubscriberNoteCodec.decode(settlement).flatMap(this::heed);
+    if (answer.isPresent()) {
+      return answer.get();
     }
-    if (turn.hasRetryLevel && note instanceof SubscriberNote.Asks(long tag)) {
-      return admit(tag);
-    }
-    if (turn.upgraded) {
-      if (note instanceof SubscriberNote.Extends extension) {
-        return withDelivery(extension.tag(), Cursor::extend);
-      } else if (note instanceof SubscriberNote.BacksOff backoff) {
-        return withDelivery(backoff.tag(), Cursor::backOff);
-      } else if (note instanceof SubscriberNote.Shares) {
-        shares = true;
-        window = BrokerLimits.MAX_CREDITS;
-        turn.offer(this);
-        // Other members may now take the messages that wait for this one.
-        starving.forEach(turn::markDirty);
-        return Outcome.DONE;
-      }
-    }
-    heed(note);
     if (settlement.count() > 1) {
       return acknowledge(settlement);
     }
@@ -227,18 +210,18 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   /** See {@link SubscriberNote.Asks}. */
   private Outcome admit(long tag) {
     Outstanding delivery = delivery(tag);
-    Cursor.Unsettled message =
+    UnsettledMessage message =
         delivery == null ? null : delivery.cursor().inFlight(this, delivery.sequence(), tag);
-    if (message != null && delivery.cursor().mustRunAlone(message)) {
+    if (message != null && delivery.cursor().failures.mustRunAlone(message)) {
       return new Outcome.PutBack(SubscriberNote.Asks.ALONE);
     }
-    heed(new SubscriberNote.Begins(tag));
+    begin(tag);
     return Outcome.DONE;
   }
 
-  private Outcome withDelivery(long tag, BiConsumer<Cursor, Cursor.Unsettled> action) {
+  private Outcome withDelivery(long tag, BiConsumer<Cursor, UnsettledMessage> action) {
     Outstanding delivery = delivery(tag);
-    Cursor.Unsettled message =
+    UnsettledMessage message =
         delivery == null ? null : delivery.cursor().inFlight(this, delivery.sequence(), tag);
     if (message == null) {
       return Outcome.refused(Refusal.Code.FENCED, "delivery " + tag + " does not count any more");
@@ -275,7 +258,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     boolean woken = false;
     for (int i = 0; i < cursors.size(); i++) {
       Cursor cursor = cursors.get((int) ((nextTag + i) % cursors.size()));
-      if (cursor.isShared() && cursor.hasWork()) {
+      if (cursor.dispatcher.isShared() && cursor.dispatcher.hasWork()) {
         turn.markDirty(cursor);
         woken = true;
       }
@@ -296,25 +279,60 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   }
 
   private void adjustWindow(
-      Cursor cursor, Cursor.Unsettled message, BrokerCommand.Verdict verdict) {
+      Cursor cursor, UnsettledMessage message, BrokerCommand.Verdict verdict) {
     if (verdict != BrokerCommand.Verdict.RELEASE) {
       window = Math.min(window + 1, BrokerLimits.MAX_CREDITS);
-    } else if (shares && cursor.isShared() && message.key.isEmpty()) {
+    } else if (shares && cursor.dispatcher.isShared() && message.key.isEmpty()) {
       window = Math.max(1, outstandingCount());
     }
   }
 
-  /** Handles the notes that are not part of the state. */
-  private void heed(SubscriberNote note) {
-    if (note instanceof SubscriberNote.Lost) {
-      lostSinceMillis = session.heardBeforeMillis();
-    } else if (note instanceof SubscriberNote.Renews renewal) {
-      renews = renewal.enabled();
-    } else if (note instanceof SubscriberNote.Begins begins) {
-      if (delivery(begins.tag()) != null) {
-        begun.add(begins.tag());
+  /** Handles {@code note}; empty if it leaves the state as it is, and gets the usual answer. */
+  private Optional<Outcome> heed(SubscriberNote note) {
+    return switch (note) {
+      case SubscriberNote.Threw(long tag, long delayMillis) when turn.hasRetryLevel ->
+          Optional.of(
+              withDelivery(tag, (_, message) -> message.retryDelayMillis = (int) delayMillis));
+      case SubscriberNote.Asks(long tag) when turn.hasRetryLevel -> Optional.of(admit(tag));
+      case SubscriberNote.Extends(long tag) when turn.upgraded ->
+          Optional.of(withDelivery(tag, Cursor::extend));
+      case SubscriberNote.BacksOff(long tag) when turn.upgraded ->
+          Optional.of(withDelivery(tag, Cursor::backOff));
+      case SubscriberNote.Shares() when turn.upgraded -> Optional.of(share());
+      case SubscriberNote.Threw _,
+          SubscriberNote.Asks _,
+          SubscriberNote.Extends _,
+          SubscriberNote.BacksOff _,
+          SubscriberNote.Shares _ ->
+          Optional.empty();
+      case SubscriberNote.Lost() -> {
+        lostSinceMillis = session.heardBeforeMillis();
+        yield Optional.empty();
       }
+      case SubscriberNote.Renews(boolean enabled) -> {
+        renews = enabled;
+        yield Optional.empty();
+      }
+      case SubscriberNote.Begins(long tag) -> {
+        begin(tag);
+        yield Optional.empty();
+      }
+    };
+  }
+
+  private void begin(long tag) {
+    if (delivery(tag) != null) {
+      begun.add(tag);
     }
+  }
+
+  private Outcome share() {
+    shares = true;
+    window = BrokerLimits.MAX_CREDITS;
+    turn.offer(this);
+    // Other members may now take the messages that wait for this one.
+    starving.forEach(turn::markDirty);
+    return Outcome.DONE;
   }
 
   private Outcome acknowledge(BrokerCommand.Settlement run) {
@@ -382,7 +400,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     if (cursor.topic.options.kind() == TopicKind.MEMORY) {
       return Outcome.DONE;
     }
-    Cursor.Unsettled message = cursor.inFlight(this, delivery.sequence(), tag);
+    UnsettledMessage message = cursor.inFlight(this, delivery.sequence(), tag);
     if (message == null) {
       return Outcome.refused(
           Refusal.Code.FENCED,
@@ -398,8 +416,8 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     adjustWindow(cursor, message, settlement.verdict());
     switch (settlement.verdict()) {
       case ACK -> cursor.settle(message);
-      case NACK -> cursor.fail(message, settlement.delayMillis(), settlement.reason());
-      case REJECT -> cursor.giveUp(message, settlement.reason());
+      case NACK -> cursor.failures.fail(message, settlement.delayMillis(), settlement.reason());
+      case REJECT -> cursor.failures.giveUp(message, settlement.reason());
       case RELEASE -> cursor.putBack(message, 0);
     }
     if (settlement.verdict() == BrokerCommand.Verdict.ACK) {
@@ -446,7 +464,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   void resume() {
     runs.spread();
     outstanding.forEach((tag, delivery) -> {
-      if (!delivery.cursor().repeat(this, delivery.sequence(), tag)) {
+      if (!delivery.cursor().dispatcher.repeat(this, delivery.sequence(), tag)) {
         outstanding.remove(tag);
         giveCredit();
       }

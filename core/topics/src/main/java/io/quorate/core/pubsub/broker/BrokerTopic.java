@@ -228,32 +228,26 @@ final class BrokerTopic {
 
   private long startOf(int partition, StartPosition start) {
     PartitionLog log = partitions.get(partition).log;
-    if (start instanceof StartPosition.Latest) {
-      return log.end();
-    }
-    if (start instanceof StartPosition.Earliest) {
+    return switch (start) {
+      case StartPosition.Latest() -> log.end();
+      case StartPosition.Earliest() -> log.start();
+      case StartPosition.Retained() ->
+          options.retention().compacted() || log.isEmpty() ? log.start() : log.latestSequence();
+      case StartPosition.FromSequence(long sequence) -> Math.min(sequence, log.end());
+      case StartPosition.Since(var age) -> log.since(turn.nowMillis - age.toMillis());
+      case StartPosition.Resume(var places) -> startOf(partition, places.get(name));
+    };
+  }
+
+  /** The start of a resumed subscription; {@code place} is null if it has not seen this topic. */
+  private long startOf(int partition, StartPosition.Place place) {
+    PartitionLog log = partitions.get(partition).log;
+    StartPosition.Spot spot =
+        place == null || place.epoch() != epoch ? null : place.partitions().get(partition);
+    if (spot == null) {
       return log.start();
     }
-    if (start instanceof StartPosition.Retained) {
-      boolean all = options.retention().compacted() || log.isEmpty();
-      return all ? log.start() : log.latestSequence();
-    }
-    if (start instanceof StartPosition.FromSequence from) {
-      return Math.min(from.sequence(), log.end());
-    }
-    if (start instanceof StartPosition.Since since) {
-      return log.since(turn.nowMillis - since.age().toMillis());
-    }
-    if (start instanceof StartPosition.Resume resume) {
-      StartPosition.Place place = resume.topics().get(name);
-      StartPosition.Spot spot =
-          place == null || place.epoch() != epoch ? null : place.partitions().get(partition);
-      if (spot == null) {
-        return log.start();
-      }
-      return Math.min(log.end(), options.kind() == TopicKind.MEMORY ? spot.next() : spot.floor());
-    }
-    throw new AssertionError("unhandled start " + start);
+    return Math.min(log.end(), options.kind() == TopicKind.MEMORY ? spot.next() : spot.floor());
   }
 
   /** The position of the messages that were stored at {@code millis} or later. */

@@ -1,6 +1,5 @@
 package io.quorate.core.pubsub.broker;
 
-import io.quorate.core.pubsub.broker.Cursor.Unsettled;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -12,14 +11,14 @@ import java.util.TreeSet;
  * tree.
  */
 final class Deadlines {
-  private static final Comparator<Unsettled> SOONEST_FIRST =
-      Comparator.<Unsettled>comparingLong(message -> message.atMillis)
+  private static final Comparator<UnsettledMessage> SOONEST_FIRST =
+      Comparator.<UnsettledMessage>comparingLong(message -> message.atMillis)
           .thenComparingLong(message -> message.sequence);
 
-  private final TreeSet<Unsettled> delayed = new TreeSet<>(SOONEST_FIRST);
+  private final TreeSet<UnsettledMessage> delayed = new TreeSet<>(SOONEST_FIRST);
 
   /** Before the first and behind the last. */
-  private final Unsettled ends = new Unsettled(-1, "", Cursor.State.HELD);
+  private final UnsettledMessage ends = new UnsettledMessage(-1, "", UnsettledMessage.State.HELD);
 
   Deadlines() {
     ends.sooner = ends;
@@ -37,20 +36,22 @@ final class Deadlines {
   }
 
   /** The deliveries that time out by {@code millis}. */
-  List<Unsettled> inFlightUntil(long millis) {
-    List<Unsettled> found = new ArrayList<>();
-    for (Unsettled each = ends.later; each != ends && each.atMillis <= millis; each = each.later) {
+  List<UnsettledMessage> inFlightUntil(long millis) {
+    List<UnsettledMessage> found = new ArrayList<>();
+    for (UnsettledMessage each = ends.later;
+        each != ends && each.atMillis <= millis;
+        each = each.later) {
       found.add(each);
     }
     return found;
   }
 
-  void add(Unsettled message) {
-    if (message.state == Cursor.State.DELAYED) {
+  void add(UnsettledMessage message) {
+    if (message.state == UnsettledMessage.State.DELAYED) {
       delayed.add(message);
       return;
     }
-    Unsettled before = ends.sooner;
+    UnsettledMessage before = ends.sooner;
     while (before != ends && before.atMillis > message.atMillis) {
       before = before.sooner;
     }
@@ -61,8 +62,8 @@ final class Deadlines {
   }
 
   /** Removes {@code message} if it is here. Call this before its state or time changes. */
-  void remove(Unsettled message) {
-    if (message.state == Cursor.State.DELAYED) {
+  void remove(UnsettledMessage message) {
+    if (message.state == UnsettledMessage.State.DELAYED) {
       delayed.remove(message);
     }
     if (message.later == null) {
@@ -75,8 +76,8 @@ final class Deadlines {
   }
 
   /** Takes out what is due, by time and then by sequence, however it came here. */
-  List<Unsettled> takeDue(long nowMillis) {
-    List<Unsettled> due = inFlightUntil(nowMillis);
+  List<UnsettledMessage> takeDue(long nowMillis) {
+    List<UnsettledMessage> due = inFlightUntil(nowMillis);
     due.forEach(this::remove);
     while (!delayed.isEmpty() && delayed.first().atMillis <= nowMillis) {
       due.add(delayed.pollFirst());

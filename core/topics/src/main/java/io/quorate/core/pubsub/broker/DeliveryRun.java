@@ -3,7 +3,7 @@ package io.quorate.core.pubsub.broker;
 /**
  * The first deliveries of consecutive messages to one subscription, under consecutive tags. An
  * acknowledgement from the front shortens the run. Every other event first {@linkplain #spread
- * spreads} it into a {@link Cursor.Unsettled} and a {@link BrokerSubscription.Outstanding} for each
+ * spreads} it into a {@link UnsettledMessage} and a {@link BrokerSubscription.Outstanding} for each
  * delivery, so all deliveries in a run are still valid. Spreading does not change the state that
  * replicas compare.
  */
@@ -128,8 +128,8 @@ final class DeliveryRun {
       holder.track(firstTag + i, new BrokerSubscription.Outstanding(cursor, firstSequence + i));
       if (isUnsettled()) {
         String key = keys == null || keys[i] == null ? "" : keys[i];
-        Cursor.Unsettled message =
-            new Cursor.Unsettled(firstSequence + i, key, Cursor.State.IN_FLIGHT);
+        UnsettledMessage message =
+            new UnsettledMessage(firstSequence + i, key, UnsettledMessage.State.IN_FLIGHT);
         message.attempts = 1;
         message.tag = firstTag + i;
         message.holder = holder;

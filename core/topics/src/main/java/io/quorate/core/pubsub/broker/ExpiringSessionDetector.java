@@ -54,16 +54,18 @@ final class ExpiringSessionDetector {
 
   /** The sessions that are lost when {@code due} becomes due. */
   private static List<BrokerSession> lostWith(Timed due, long nowMillis, long aheadMillis) {
-    if (due instanceof BrokerSession session) {
-      long early = Math.min(aheadMillis, session.leaseMillis / PARTS);
-      return session.endsAtMillis - early <= nowMillis ? List.of(session) : List.of();
-    }
-    if (due instanceof Cursor cursor) {
-      // A live bus would have renewed the delivery by now.
-      long early = Math.min(aheadMillis, cursor.topic.ackTimeoutMillis / PARTS);
-      return cursor.silentBy(nowMillis + early);
-    }
-    return List.of();
+    return switch (due) {
+      case BrokerSession session -> {
+        long early = Math.min(aheadMillis, session.leaseMillis / PARTS);
+        yield session.endsAtMillis - early <= nowMillis ? List.of(session) : List.of();
+      }
+      case Cursor cursor -> {
+        // A live bus would have renewed the delivery by now.
+        long early = Math.min(aheadMillis, cursor.topic.ackTimeoutMillis / PARTS);
+        yield cursor.silentBy(nowMillis + early);
+      }
+      case BrokerTopic.Partition _, ScheduledMessageQueue _ -> List.of();
+    };
   }
 
   /**
@@ -82,12 +84,13 @@ final class ExpiringSessionDetector {
       each.outstanding()
           .forEach((tag, delivery) -> {
             Cursor cursor = delivery.cursor();
-            Cursor.Unsettled message = cursor.inFlight(each, delivery.sequence(), tag);
+            UnsettledMessage message = cursor.inFlight(each, delivery.sequence(), tag);
             boolean begun = each.begun.contains(tag);
             if (message != null
                 && (begun || message.failures == 0)
                 && mayFail(cursor, message, begun, lost)) {
-              failed.add(new Settlement(each.number, tag, 1, Verdict.NACK, 0, Cursor.LOST));
+              failed.add(
+                  new Settlement(each.number, tag, 1, Verdict.NACK, 0, FailedMessageHandler.LOST));
             }
           });
     }
@@ -100,11 +103,11 @@ final class ExpiringSessionDetector {
    */
   private static boolean mayFail(
       Cursor cursor,
-      Cursor.Unsettled message,
+      UnsettledMessage message,
       boolean begun,
       SortedMap<String, BrokerSession> lost) {
     Redelivery redelivery = cursor.topic.options.redelivery();
-    return !cursor.isOnLastAttempt(message)
+    return !cursor.failures.isOnLastAttempt(message)
         || (begun
             && (cursor.topic.turn.upgraded
                 || redelivery.deadLetterTopic().isPresent()

@@ -152,21 +152,16 @@ public final class Fields {
   }
 
   static void write(ByteWriter out, StartPosition start) {
-    if (start instanceof StartPosition.Latest) {
-      out.int8(0);
-    } else if (start instanceof StartPosition.Earliest) {
-      out.int8(1);
-    } else if (start instanceof StartPosition.Retained) {
-      out.int8(2);
-    } else if (start instanceof StartPosition.FromSequence from) {
-      out.int8(3).varint(from.sequence());
-    } else if (start instanceof StartPosition.Since since) {
-      out.int8(4).varint(since.age().toMillis());
-    } else if (start instanceof StartPosition.Resume resume) {
-      out.int8(5).varint(resume.topics().size());
-      resume.topics().forEach((topic, place) -> write(out.text(topic), place));
-    } else {
-      throw new AssertionError("unhandled start " + start);
+    switch (start) {
+      case StartPosition.Latest() -> out.int8(0);
+      case StartPosition.Earliest() -> out.int8(1);
+      case StartPosition.Retained() -> out.int8(2);
+      case StartPosition.FromSequence(long sequence) -> out.int8(3).varint(sequence);
+      case StartPosition.Since(var age) -> out.int8(4).varint(age.toMillis());
+      case StartPosition.Resume(var places) -> {
+        out.int8(5).varint(places.size());
+        places.forEach((topic, place) -> write(out.text(topic), place));
+      }
     }
   }
 

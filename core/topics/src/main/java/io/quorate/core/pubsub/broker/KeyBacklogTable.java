@@ -86,7 +86,7 @@ final class KeyBacklogTable {
     long from = known.from;
     int excess = behind.size() - share;
     for (long sequence : behind.descendingSet()) {
-      if (excess-- == 0 || cursor.unsettled().get(sequence).state != Cursor.State.HELD) {
+      if (excess-- == 0 || cursor.unsettled().get(sequence).state != UnsettledMessage.State.HELD) {
         break;
       }
       from = sequence;

@@ -31,27 +31,19 @@ public final class OutcomesCodec implements Codec<List<Outcome>> {
   public void write(ByteWriter out, List<Outcome> outcomes) {
     out.int8(VERSION).varint(outcomes.size());
     for (Outcome outcome : outcomes) {
-      if (outcome instanceof Outcome.Done) {
-        out.int8(0);
-      } else if (outcome instanceof Outcome.Stored stored) {
-        Receipt receipt = stored.receipt();
-        out.int8(1)
-            .varint(receipt.partition())
-            .varint(receipt.sequence())
-            .bool(receipt.duplicate());
-      } else if (outcome instanceof Outcome.Refused refused) {
-        out.int8(2).int8(refused.refusal().code().ordinal()).text(refused.refusal().text());
-      } else if (outcome instanceof Outcome.Described described) {
-        Fields.write(out.int8(3), described.options());
-      } else if (outcome instanceof Outcome.Subscribed subscribed) {
-        Fields.write(out.int8(4), subscribed.places());
-      } else if (outcome instanceof Outcome.PutBack putBack) {
-        out.int8(5).varint(putBack.nextTag());
-      } else if (outcome instanceof Outcome.PartlyFenced fenced) {
-        out.int8(6).varint(fenced.tags().size());
-        fenced.tags().forEach(out::varint);
-      } else {
-        throw new AssertionError("unhandled outcome " + outcome);
+      switch (outcome) {
+        case Outcome.Done() -> out.int8(0);
+        case Outcome.Stored(Receipt(int partition, long sequence, boolean duplicate)) ->
+            out.int8(1).varint(partition).varint(sequence).bool(duplicate);
+        case Outcome.Refused(Refusal refusal) ->
+            out.int8(2).int8(refusal.code().ordinal()).text(refusal.text());
+        case Outcome.Described(var options) -> Fields.write(out.int8(3), options);
+        case Outcome.Subscribed(var places) -> Fields.write(out.int8(4), places);
+        case Outcome.PutBack(long nextTag) -> out.int8(5).varint(nextTag);
+        case Outcome.PartlyFenced(List<Long> tags) -> {
+          out.int8(6).varint(tags.size());
+          tags.forEach(out::varint);
+        }
       }
     }
   }

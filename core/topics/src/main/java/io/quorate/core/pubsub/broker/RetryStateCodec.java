@@ -17,7 +17,7 @@ final class RetryStateCodec {
 
   static byte[] encode(Turn turn) {
     ByteWriter out = new ByteWriter();
-    for (Cursor.Unsettled each : unsettledOf(turn)) {
+    for (UnsettledMessage each : unsettledOf(turn)) {
       out.varint(each.exceptions).varint(each.losses).varint(each.retryDelayMillis + 1);
     }
     return out.toByteArray();
@@ -25,7 +25,7 @@ final class RetryStateCodec {
 
   static void restore(ByteReader in, Turn turn) {
     turn.hasRetryLevel = true;
-    for (Cursor.Unsettled each : unsettledOf(turn)) {
+    for (UnsettledMessage each : unsettledOf(turn)) {
       each.exceptions = Fields.number(in);
       each.losses = Fields.number(in);
       each.retryDelayMillis = Fields.number(in) - 1;
@@ -33,7 +33,7 @@ final class RetryStateCodec {
     in.expectEnd();
   }
 
-  private static List<Cursor.Unsettled> unsettledOf(Turn turn) {
+  private static List<UnsettledMessage> unsettledOf(Turn turn) {
     return turn.topics.values().stream()
         .flatMap(topic -> topic.groups.values().stream())
         .flatMap(group -> group.cursors.stream())

@@ -1,7 +1,8 @@
 package io.quorate.core.pubsub.broker;
 
 /** An object of the broker that has a due time. */
-abstract class Timed {
+abstract sealed class Timed
+    permits BrokerSession, BrokerTopic.Partition, Cursor, ScheduledMessageQueue {
   static final long NEVER = Long.MAX_VALUE;
 
   /** The same on all replicas; things that are due together have their turn in this order. */

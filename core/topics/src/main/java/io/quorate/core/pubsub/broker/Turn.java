@@ -115,7 +115,7 @@ final class Turn {
       dirty.clear();
       round++;
       cursors.forEach(cursor -> cursor.dirty = false);
-      cursors.forEach(Cursor::pump);
+      cursors.forEach(cursor -> cursor.dispatcher.pump());
       cursors.forEach(cursor -> cursor.topic.partitions.get(cursor.partition).expireReleased());
     }
   }

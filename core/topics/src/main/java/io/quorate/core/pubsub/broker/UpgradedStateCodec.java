@@ -26,9 +26,9 @@ final class UpgradedStateCodec {
     for (BrokerTopic topic : turn.topics.values()) {
       topic.partitions.forEach(each -> out.varint(each.readUpTo).bool(each.overdue));
       for (Cursor cursor : cursorsOf(topic)) {
-        for (Cursor.Unsettled each : cursor.unsettled().values()) {
+        for (UnsettledMessage each : cursor.unsettled().values()) {
           out.bool(each.backsOff);
-          if (each.state == Cursor.State.IN_FLIGHT) {
+          if (each.state == UnsettledMessage.State.IN_FLIGHT) {
             out.text(each.holder.session.name).varint(each.holder.number);
           }
         }
@@ -60,11 +60,11 @@ final class UpgradedStateCodec {
   }
 
   private static void restore(ByteReader in, Cursor cursor, Map<String, BrokerSession> sessions) {
-    for (Cursor.Unsettled each : cursor.unsettled().values()) {
+    for (UnsettledMessage each : cursor.unsettled().values()) {
       if (in.bool()) {
         cursor.backOff(each);
       }
-      if (each.state == Cursor.State.IN_FLIGHT) {
+      if (each.state == UnsettledMessage.State.IN_FLIGHT) {
         BrokerSession session = sessions.get(Fields.name(in));
         each.holder = session == null ? null : session.subscriptions.get(in.varint());
         if (each.holder == null) {

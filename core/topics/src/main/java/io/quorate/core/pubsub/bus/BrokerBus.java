@@ -284,22 +284,23 @@ public final class BrokerBus implements MessageBus {
 
   /** On the loop: handles an effect for the session. Call {@link #heardAll} after the last one. */
   void hear(BrokerEffect effect) {
-    if (effect instanceof BrokerEffect.Deliver deliver) {
-      if (beginsReceiving(deliver.subscription())) {
-        receiving.heard(deliver, receivingNanos);
+    switch (effect) {
+      case BrokerEffect.Deliver deliver -> {
+        if (beginsReceiving(deliver.subscription())) {
+          receiving.heard(deliver, receivingNanos);
+        }
       }
-    } else if (effect instanceof BrokerEffect.DeliverRun run) {
-      if (beginsReceiving(run.subscription())) {
-        receiving.heard(run, receivingNanos);
+      case BrokerEffect.DeliverRun run -> {
+        if (beginsReceiving(run.subscription())) {
+          receiving.heard(run, receivingNanos);
+        }
       }
-    } else if (effect instanceof BrokerEffect.Missed missed) {
-      withSubscription(missed.subscription(), to -> to.heard(missed.gap()));
-    } else if (effect instanceof BrokerEffect.Assign assign) {
-      withSubscription(assign.subscription(), to -> to.heard(assign));
-    } else if (effect instanceof BrokerEffect.Answered answered) {
-      requests.answered(answered);
-    } else {
-      throw new AssertionError("unhandled effect " + effect);
+      case BrokerEffect.Missed(_, long subscription, var gap) ->
+          withSubscription(subscription, to -> to.heard(gap));
+      case BrokerEffect.Assign assign ->
+          withSubscription(assign.subscription(), to -> to.heard(assign));
+      case BrokerEffect.Answered answered -> requests.answered(answered);
+      case BrokerEffect.Ended ended -> throw new AssertionError("the session handles " + ended);
     }
   }
 
@@ -415,7 +416,7 @@ public final class BrokerBus implements MessageBus {
     ReplyFuture<Void> future = newReply();
     onLoop(() -> subscriptions.end(subscription, timeoutNanos, future));
     // A subscriber that unsubscribes in its own call cannot wait for the end of that call.
-    return subscription.isCalledHere() ? CompletableFuture.completedFuture(null) : future;
+    return subscription.runner.isCalledHere() ? CompletableFuture.completedFuture(null) : future;
   }
 
   @Override
@@ -460,7 +461,7 @@ public final class BrokerBus implements MessageBus {
   }
 
   private boolean isCalledBySubscriber() {
-    return subscriptions.all().stream().anyMatch(BusSubscription::isCalledHere);
+    return subscriptions.all().stream().anyMatch(each -> each.runner.isCalledHere());
   }
 
   /** Completes on the loop when the bus has closed, and no longer needs its broker. */

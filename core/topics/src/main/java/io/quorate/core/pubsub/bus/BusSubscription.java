@@ -1,41 +1,28 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.ReplyFuture;
-import io.quorate.core.future.FailureInspector;
-import io.quorate.core.pubsub.AsyncSubscriber;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.ReplyTo;
-import io.quorate.core.pubsub.RetryBackoff;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
-import io.quorate.core.pubsub.SubscriberFailureLog;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
-import io.quorate.core.pubsub.broker.SubscriberNote;
-import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import io.quorate.core.pubsub.bus.HeldDelivery.Admission;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
@@ -44,16 +31,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A subscription within its bus: the queue for the subscriber, and the thread that calls it. Holds
- * no more deliveries than it has credits.
+ * A subscription within its bus. Queues the broker's effects for the {@link SubscriberRunner}, and
+ * passes settlements to the broker. Holds no more deliveries than it has credits.
  */
 final class BusSubscription implements Subscription {
   private static final Logger log = LoggerFactory.getLogger(BusSubscription.class);
-
-  private static final int TURN = 64;
-
-  /** The least number of retries that share a round trip to the broker. */
-  private static final int ADMITTED_TOGETHER = 64;
 
   private static final long WARNING_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
   private static final StartPosition FIRST = new StartPosition.FromSequence(0);
@@ -63,35 +45,17 @@ final class BusSubscription implements Subscription {
 
   final TopicPattern pattern;
   final SubscribeOptions options;
+  final SubscriberRunner runner;
+  final DeliveryRenewal renewals;
+  final WorkSharer sharer;
   private final BrokerBus bus;
-  private final Subscriber subscriber;
-  private final CallbackObserver observer;
-  private final String title;
-  private final IntFunction<Executor> executors;
-
-  /** Replaced when a call on it is abandoned, as are {@link #runs} and {@link #invoker}. */
-  private volatile Executor executor;
-
   private final Places places = new Places();
-  private final DeliveryRenewal renewals;
-
   private final DeliveryQueue queue = new DeliveryQueue();
-
   private final KeyRewindTracker rewinds;
   private final FailingSubscriberMonitor failing;
-  private final WorkSharer sharer;
-  private final SubscriberFailureLog failures;
-
-  /** Null if the subscription's own thread handles one delivery after the other. */
-  private final HandlerSlots slots;
-
-  /** Null if each delivery needs its own state: for its own slot, or its own acknowledgement. */
-  private volatile RunHandler runs;
 
   /** Null unless several handlers may run at once. */
   private final BusyKeyMonitor busyKeys;
-
-  private final AbandonedCallTable abandoned = new AbandonedCallTable();
 
   /** Owned by the loop. */
   private long warnOfGapNanos;
@@ -105,7 +69,6 @@ final class BusSubscription implements Subscription {
    */
   private final AtomicInteger inHand = new AtomicInteger();
 
-  private final AtomicBoolean running = new AtomicBoolean();
   private final AtomicBoolean ended = new AtomicBoolean();
 
   /** The current session of the subscription. */
@@ -116,16 +79,14 @@ final class BusSubscription implements Subscription {
   /** True as soon as the subscription is to end: then no call begins, except the last one. */
   private volatile boolean leaving;
 
-  private volatile SubscriberInvoker invoker = new SubscriberInvoker();
-
   /** The tag of the latest delivery; owned by the bus's loop. */
   private long lastTag;
 
   /** Ends the subscription. */
-  private record Closed(String reason) {}
+  record Closed(String reason) {}
 
   /** Marks an entry in {@link #assignments}. */
-  private record Assigned(String topic) {}
+  record Assigned(String topic) {}
 
   BusSubscription(
       BrokerBus bus,
@@ -139,28 +100,13 @@ final class BusSubscription implements Subscription {
     this.number = number;
     this.pattern = pattern;
     this.options = options;
-    this.subscriber = subscriber;
-    this.executors = executors;
-    this.executor = executors.apply(0);
-    this.slots =
-        options.concurrency() > 1 || subscriber instanceof AsyncSubscriber
-            ? new HandlerSlots(options.concurrency(), slot -> executors.apply(slot + 1))
-            : null;
-    boolean takesRuns =
-        slots == null
-            && options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC
-            && bus.acknowledgeDelayNanos() > 0;
-    this.runs = takesRuns ? new RunHandler(bus, this) : null;
-    this.busyKeys = options.concurrency() > 1 ? new BusyKeyMonitor(this, slots, loop) : null;
+    this.runner = new SubscriberRunner(bus, this, subscriber, executors);
+    this.busyKeys = options.concurrency() > 1 ? new BusyKeyMonitor(this, runner.slots, loop) : null;
     this.sharer = new WorkSharer(bus, this, loop);
-    this.failures = new SubscriberFailureLog(options);
     this.rewinds = new KeyRewindTracker(bus, this);
     this.renewals = new DeliveryRenewal(bus, this, loop, options);
     this.failing = new FailingSubscriberMonitor(bus, this, loop);
     this.warnOfGapNanos = bus.nowNanos();
-    this.observer = bus.observer();
-    this.title = pattern.toString();
-    observer.supplied(CallbackObserver.Kind.SUBSCRIBER, title);
   }
 
   /** On the loop: continues in another session. Returns the command to subscribe there. */
@@ -242,7 +188,7 @@ final class BusSubscription implements Subscription {
     lastTag = effect.tag();
     reportLoss(effect, places.taken(effect));
     HeldDelivery delivery = new HeldDelivery(this, effect, now);
-    if (!abandoned.isEmpty() && abandoned.holdsBack(effect)) {
+    if (runner.holdsBack(effect)) {
       delivery.admission = Admission.SET_ASIDE;
     }
     rewinds.heard(delivery);
@@ -255,7 +201,7 @@ final class BusSubscription implements Subscription {
 
   /** On the loop: queues a run. Call {@link #schedule} afterwards. */
   void heard(BrokerEffect.DeliverRun run, long now) {
-    if (runs == null || run.tag() <= lastTag) {
+    if (!runner.takesRuns() || run.tag() <= lastTag) {
       for (int i = 0; i < run.count(); i++) {
         heard(run.delivery(i), now);
       }
@@ -319,6 +265,23 @@ final class BusSubscription implements Subscription {
     enqueue(new Assigned(assign.topic()));
   }
 
+  /** Any thread: removes and returns the assignment that {@code mark} stands for. */
+  BrokerEffect.Assign takeAssignment(Assigned mark) {
+    synchronized (assignments) {
+      return assignments.remove(mark.topic());
+    }
+  }
+
+  /** Any thread: see {@link SubscriberRunner#schedule}. */
+  void schedule() {
+    runner.schedule();
+  }
+
+  /** Any thread: whether calls for messages may begin. */
+  boolean isServing() {
+    return open && !leaving;
+  }
+
   /** The items that wait for the subscriber. After adding one, call {@link #schedule}. */
   DeliveryQueue queue() {
     return queue;
@@ -349,7 +312,7 @@ final class BusSubscription implements Subscription {
     forgetSuspicion(delivery);
   }
 
-  private void forgetSuspicion(HeldDelivery delivery) {
+  void forgetSuspicion(HeldDelivery delivery) {
     if (delivery.admission != Admission.NONE) {
       bus.onLoop(() -> bus.poisonGate().done(delivery));
     }
@@ -384,9 +347,7 @@ final class BusSubscription implements Subscription {
   void acknowledge(BrokerEffect.DeliverRun run, int from, int count, boolean atOnce) {
     places.settled(run.delivery(from), count);
     failing.succeeded();
-    for (int i = 0; i < count; i++) {
-      observer.returned(CallbackObserver.Kind.SUBSCRIBER, title);
-    }
+    runner.returned(count);
     Settlement all =
         new Settlement(run.subscription(), run.tag() + from, count, Verdict.ACK, 0, "");
     bus.settler().settleSoon(run.session(), all, atOnce ? 0 : options.credits() / 2);
@@ -406,200 +367,9 @@ final class BusSubscription implements Subscription {
     schedule();
   }
 
-  /** Any thread: schedules calls for the queued items, unless the subscriber is working. */
-  void schedule() {
-    if (!running.get() && next() != null && running.compareAndSet(false, true)) {
-      try {
-        executor.execute(this::run);
-      } catch (RejectedExecutionException e) {
-        // The environment is closed: no thread is left to call the subscriber.
-        running.set(false);
-      }
-    }
-  }
-
-  /** The queued item that the subscriber may receive now; null if there is none. */
-  Object next() {
-    boolean full = open && inHand.get() >= options.credits();
-    Object item;
-    if (slots == null) {
-      item = queue.peek();
-      if (isAt(item, Admission.SET_ASIDE)) {
-        item = queue.first(notSetAside());
-      }
-      if (full && item instanceof HeldDelivery next && next.isWaiting()) {
-        return null;
-      }
-    } else {
-      item =
-          slots.first(
-              queue,
-              notSetAside()
-                  .and(each ->
-                      each instanceof HeldDelivery next
-                          ? !next.isWaiting() || mayLeaveQueue(next, full)
-                          : !(each instanceof Closed && slots.isBusy())));
-    }
-    return isAt(item, Admission.ASKED) ? null : item;
-  }
-
-  private boolean isAt(Object item, Admission admission) {
-    return item instanceof HeldDelivery delivery
-        && delivery.admission == admission
-        && open
-        && delivery.isWaiting();
-  }
-
-  /** A filter for one pass over the queue, which skips the keys that wait at the gate. */
-  private Predicate<Object> notSetAside() {
-    Set<String> keys = new HashSet<>();
-    return item -> {
-      if (!(item instanceof HeldDelivery delivery)) {
-        return true;
-      }
-      if (isAt(delivery, Admission.SET_ASIDE)) {
-        if (!delivery.effect().key().isEmpty()) {
-          keys.add(KeyRewindTracker.keyOf(delivery.effect()));
-        }
-        return false;
-      }
-      return keys.isEmpty() || !keys.contains(KeyRewindTracker.keyOf(delivery.effect()));
-    };
-  }
-
-  /**
-   * Returns whether {@code delivery} may start, or be dropped if the subscription is ending. While
-   * handlers are running, it stays in the queue, where it cannot time out at the broker.
-   */
-  private boolean mayLeaveQueue(HeldDelivery delivery, boolean full) {
-    return open && !leaving
-        ? !full && slots.hasRoomFor(delivery)
-        : !slots.isBusy() || isForOtherMembers(delivery);
-  }
-
   /** Other members need not wait for a shared delivery until this one is drained. */
-  private boolean isForOtherMembers(HeldDelivery delivery) {
+  boolean isForOtherMembers(HeldDelivery delivery) {
     return sharer.isShared(delivery) && inHand.get() > 0;
-  }
-
-  private void run() {
-    SubscriberInvoker own = invoker;
-    for (int i = 0; i < TURN; i++) {
-      Object item = next();
-      if (item == null) {
-        break;
-      }
-      if (open && item instanceof HeldDelivery delivery && needsAdmission(delivery)) {
-        requestAdmission(delivery);
-        continue;
-      }
-      own.begin();
-      bring(item);
-      own.end();
-      if (own != invoker) {
-        // The call was abandoned, and another thread works for the subscriber.
-        return;
-      }
-      // Not earlier, so that the delivery is always found in one of the two places.
-      if (!(item instanceof HeldRun run) || run.isUsedUp()) {
-        queue.remove(item);
-      }
-      if (Thread.currentThread().isInterrupted()) {
-        // Users' code may have left the thread interrupted; the next task starts without the flag.
-        break;
-      }
-      if (item instanceof HeldRun) {
-        // A run has about as many calls as a turn.
-        break;
-      }
-    }
-    running.set(false);
-    schedule();
-  }
-
-  private boolean needsAdmission(HeldDelivery delivery) {
-    return delivery.admission == Admission.NONE
-        && delivery.isWaiting()
-        && renewals.mayBeDeadly(delivery);
-  }
-
-  /**
-   * Takes {@code first} to the gate, with the next retries. Only a delivery without an earlier one
-   * of its key goes there, since the gate may let others wait for it.
-   */
-  private void requestAdmission(HeldDelivery first) {
-    Set<String> keys = new HashSet<>();
-    List<HeldDelivery> asking = new ArrayList<>(List.of(first));
-    if (first.attempt() > 1) {
-      asking.addAll(
-          queue.deliveries(
-              each ->
-                  each.isWaiting()
-                      && (each.effect().key().isEmpty()
-                          || keys.add(KeyRewindTracker.keyOf(each.effect())))
-                      && each != first
-                      && each.attempt() > 1
-                      && needsAdmission(each),
-              Math.max(ADMITTED_TOGETHER, options.concurrency()) - 1));
-    }
-    asking.forEach(each -> each.admission = Admission.ASKED);
-    bus.onLoop(() -> asking.forEach(bus.poisonGate()::admit));
-  }
-
-  private void bring(Object item) {
-    if (item instanceof Closed closed) {
-      bus.onLoop(() -> bus.subscriptions().callsOver(this));
-      guard("onClosed", () -> subscriber.onClosed(closed.reason()));
-      // Another subscription must not get a thread that hangs.
-      boolean mayReuse = abandoned.isEmpty();
-      bus.onLoop(() -> bus.subscriptions().free(number, mayReuse));
-    } else if (item instanceof HeldRun run) {
-      if (goesOn() && !renewals.mayBeDeadly(run.effect)) {
-        runs.handle(run);
-      } else {
-        queue.spread();
-      }
-    } else if (!open || leaving) {
-      // The subscription was closed after this delivery was queued.
-      if (item instanceof HeldDelivery delivery) {
-        forgetSuspicion(delivery);
-        boolean mayTimeOut = slots != null && slots.isBusy() && delivery.comesAgain();
-        if (mayTimeOut || isForOtherMembers(delivery)) {
-          delivery.release();
-        }
-      }
-    } else if (item instanceof HeldDelivery delivery && failing.isAway() && delivery.comesAgain()) {
-      forgetSuspicion(delivery);
-    } else if (item instanceof HeldDelivery delivery) {
-      if (take(delivery)) {
-        start(delivery);
-      } else {
-        forgetSuspicion(delivery);
-        renewals.end(delivery);
-      }
-    } else if (item instanceof Gap gap) {
-      guard("onGap", () -> subscriber.onGap(gap));
-    } else if (item instanceof Assigned assigned) {
-      BrokerEffect.Assign assign;
-      synchronized (assignments) {
-        assign = assignments.remove(assigned.topic());
-      }
-      guard(
-          "onAssignment",
-          () ->
-              subscriber.onAssignment(
-                  assign.topic(), assign.generation(), new TreeSet<>(assign.partitions())));
-    }
-  }
-
-  /** The subscriber's thread: whether it may begin a further delivery of a run. */
-  boolean goesOn() {
-    return open && !leaving && !failing.isAway() && !Thread.currentThread().isInterrupted();
-  }
-
-  /** Calls the subscriber for a delivery of {@code run}; returns its failure, or null. */
-  Throwable callFor(HeldRun run, int index) {
-    return SubscriberInvoker.failureOf(() -> subscriber.onDelivery(run.deliveryAt(index)));
   }
 
   /** Any thread: records that the subscriber works on {@code delivery}, unless it was returned. */
@@ -612,98 +382,6 @@ final class BusSubscription implements Subscription {
     return isTaken;
   }
 
-  private void start(HeldDelivery delivery) {
-    if (slots == null) {
-      finish(delivery, SubscriberInvoker.failureOf(() -> subscriber.onDelivery(delivery)));
-      return;
-    }
-    try {
-      slots.start(
-          delivery,
-          free ->
-              SubscriberInvoker.whenEnded(
-                  () -> call(delivery),
-                  failure -> {
-                    // A failure returns the later deliveries of the key before it is free.
-                    finish(delivery, failure);
-                    free.run();
-                    schedule();
-                  }));
-    } catch (RejectedExecutionException e) {
-      log.debug("environment closed, the broker repeats the delivery={}", delivery, e);
-    }
-  }
-
-  private CompletionStage<?> call(HeldDelivery delivery) throws Exception {
-    if (subscriber instanceof AsyncSubscriber async) {
-      return async.start(delivery);
-    }
-    subscriber.onDelivery(delivery);
-    return CompletableFuture.allOf();
-  }
-
-  /** Settles {@code delivery} after its handler has ended; {@code failure} is null on success. */
-  void finish(HeldDelivery delivery, Throwable failure) {
-    if (!delivery.endCall()) {
-      abandoned.remove(delivery);
-      return;
-    }
-    if (failure != null) {
-      String reason = FailureInspector.text(failure);
-      bus.meters().countFailure();
-      failures.threw(delivery, failure, bus.nowNanos());
-      if (options.rejects(failure)) {
-        delivery.settleIfOpen(Verdict.REJECT, 0, reason);
-      } else if (delivery.isTaken()) {
-        retry(delivery, reason);
-      }
-      observer.threw(CallbackObserver.Kind.SUBSCRIBER, title, reason);
-    } else {
-      observer.returned(CallbackObserver.Kind.SUBSCRIBER, title);
-    }
-    if (options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC) {
-      delivery.settleIfOpen(Verdict.ACK, 0, "");
-    }
-    renewals.end(delivery);
-    sharer.hasRoom();
-  }
-
-  /**
-   * On the loop: continues without the handler of {@code delivery}, which has outlasted its time
-   * limit. The handler is not interrupted, and its result is ignored. Returns false if it has ended
-   * meanwhile, or too many others hang.
-   */
-  boolean abandon(HeldDelivery delivery) {
-    if (!abandoned.hasRoom() || !delivery.abandon(() -> replaceThreadOf(delivery))) {
-      return false;
-    }
-    log.warn(
-        "a handler has outlasted its time limit, and the subscription continues without it; raise"
-            + " withHandlingLimit if the job needs longer delivery={} group={}",
-        delivery,
-        options.group().orElse(""));
-    // A failure returns the later deliveries of the key before it is free.
-    delivery.settleIfOpen(Verdict.NACK, 0, "not handled in time");
-    if (slots != null) {
-      slots.vacate(delivery);
-    } else {
-      queue.spread();
-      queue.remove(delivery);
-      running.set(false);
-    }
-    schedule();
-    return true;
-  }
-
-  private void replaceThreadOf(HeldDelivery delivery) {
-    int thread = abandoned.add(delivery);
-    if (slots == null) {
-      executor = executors.apply(thread);
-      invoker = new SubscriberInvoker();
-      runs = runs == null ? null : new RunHandler(bus, this);
-    }
-  }
-
   /** On the loop: the gate has learnt the options of {@code topic}. */
   void described(String topic, TopicOptions known) {
     renewals.described(topic, known);
@@ -714,57 +392,17 @@ final class BusSubscription implements Subscription {
     return message.unwrap().length == 0 && renewals.isCompacted(topic);
   }
 
-  /** Refuses {@code delivery} with a delay that a broker replaces if it knows the note. */
-  private void retry(HeldDelivery delivery, String reason) {
-    BrokerEffect.Deliver effect = delivery.effect();
-    if (delivery.comesAgain()) {
-      SubscriberNote note = new SubscriberNote.Threw(effect.tag(), options.retryDelay().toMillis());
-      bus.settler()
-          .settle(
-              effect.session(),
-              SubscriberNoteCodec.encode(effect.subscription(), note),
-              null,
-              _ -> {});
-    }
-    Duration delay = RetryBackoff.tenfold(options.retryDelay(), delivery.attempt());
-    delivery.settleIfOpen(Verdict.NACK, delay.toMillis(), reason);
-  }
-
-  private void guard(String name, SubscriberInvoker.Call call) {
-    Throwable failure = SubscriberInvoker.failureOf(call);
-    if (failure != null) {
-      bus.meters().countFailure();
-      log.warn(
-          "subscriber threw call={} pattern={} failure={}",
-          name,
-          pattern,
-          FailureInspector.text(failure));
-    }
-  }
-
-  /** Any thread: whether the subscriber is being called, or about to be. */
-  boolean isCalled() {
-    return invoker.isUnderWay() || (slots != null && slots.isBusy());
-  }
-
   /** On the loop: whether a handler is running, and has not exceeded its time limit. */
   boolean isWorking() {
     return renewals.isWorking();
-  }
-
-  /** Returns whether the calling thread is the subscriber's. */
-  boolean isCalledHere() {
-    return invoker.isHere() || (slots != null && slots.isHere());
   }
 
   /** Any thread: prevents further calls of the subscriber, except the final one. */
   void end(String reason) {
     if (ended.compareAndSet(false, true)) {
       open = false;
-      if (runs != null) {
-        // The subscription may have to leave before the running call returns.
-        runs.flush();
-      }
+      // The subscription may have to leave before the running call returns.
+      runner.flush();
       enqueue(new Closed(reason));
     }
   }

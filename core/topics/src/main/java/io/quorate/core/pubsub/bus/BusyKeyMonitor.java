@@ -46,7 +46,9 @@ final class BusyKeyMonitor {
             .deliveries(
                 each -> each.isWaiting() && each.comesAgain() && !each.effect().key().isEmpty(),
                 Integer.MAX_VALUE);
-    if (waiting.size() > half && slots.hasIdleSlot() && subscription.next() == null) {
+    if (waiting.size() > half
+        && slots.hasIdleSlot()
+        && subscription.runner.selector.next() == null) {
       giveBackBeyond(Math.max(1, half / subscription.options.concurrency()), waiting);
     }
     watch();

@@ -218,7 +218,7 @@ final class DeliveryRenewal {
     for (HeldDelivery working : current) {
       // By then the broker has given the message to another member, if there is one.
       long overNanos = now - working.takenNanos() - timeOf(working, handlingNanos);
-      if (overNanos > 0 && overNanos >= ackNanos(working) && subscription.abandon(working)) {
+      if (overNanos > 0 && overNanos >= ackNanos(working) && subscription.runner.abandon(working)) {
         end(working);
       }
     }

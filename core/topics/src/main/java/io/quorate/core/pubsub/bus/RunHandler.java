@@ -37,15 +37,15 @@ final class RunHandler {
     int handled = 0;
     Throwable failure = null;
     while (index != HeldRun.NONE && failure == null) {
-      failure = subscription.callFor(run, index);
+      failure = subscription.runner.callFor(run, index);
       if (failure == null) {
-        index = run.advance(++handled < most && subscription.goesOn());
+        index = run.advance(++handled < most && subscription.runner.goesOn());
       }
     }
     current = null;
     HeldDelivery last = run.detach(false);
     if (last != null) {
-      subscription.finish(last, failure);
+      subscription.runner.finish(last, failure);
     }
   }
 

@@ -34,7 +34,7 @@ final class SubscriptionDrainer {
       return;
     }
     subscription.end(reason);
-    if (!subscription.isCalled()) {
+    if (!subscription.runner.isCalled()) {
       callsOver(subscription);
     }
     if (all.containsKey(subscription.number)) {

@@ -112,7 +112,7 @@ final class WorkSharer {
 
   private void look() {
     looking = false;
-    if (!subscription.isCalled()) {
+    if (!subscription.runner.isCalled()) {
       // Deliveries may have been returned after the last call.
       hasRoom();
     }

@@ -120,23 +120,21 @@ public final class BrokerService {
       request.refuse(why.get());
       return;
     }
-    if (ask instanceof BrokerFrames.Look look) {
-      look(request, look);
-    } else if (ask.incarnation() != incarnation) {
-      answer(request, BrokerFrames.Status.RESTARTED);
-    } else if (ask instanceof BrokerFrames.Command command) {
-      command(request, command);
-    } else if (ask instanceof BrokerFrames.Fetch fetch) {
-      // For replicated topics, this serves 0.4.0 alone, whose clients may fall back on such
-      // sessions.
-      SessionOutbox outbox = outboxes.get(fetch.session());
-      if (outbox == null || sessions.refusal(request.from(), fetch.session()).isPresent()) {
-        answer(request, BrokerFrames.Status.GONE);
-      } else {
-        outbox.fetch(request, fetch.confirmed());
+    switch (ask) {
+      case BrokerFrames.Look look -> look(request, look);
+      case BrokerFrames.Command _, BrokerFrames.Fetch _ when ask.incarnation() != incarnation ->
+          answer(request, BrokerFrames.Status.RESTARTED);
+      case BrokerFrames.Command command -> command(request, command);
+      case BrokerFrames.Fetch(_, String session, long confirmed) -> {
+        // For replicated topics, this serves 0.4.0 alone, whose clients may fall back on such
+        // sessions.
+        SessionOutbox outbox = outboxes.get(session);
+        if (outbox == null || sessions.refusal(request.from(), session).isPresent()) {
+          answer(request, BrokerFrames.Status.GONE);
+        } else {
+          outbox.fetch(request, confirmed);
+        }
       }
-    } else {
-      throw new AssertionError("unhandled " + ask);
     }
   }
 

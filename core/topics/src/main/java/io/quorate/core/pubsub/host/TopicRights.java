@@ -16,60 +16,77 @@ import java.util.stream.Stream;
  * the topic or the group's position.
  */
 public final class TopicRights {
+  private static final List<RequiredRight> OF_MEMBERS =
+      List.of(RequiredRight.toWrite(RequiredRight.ALL));
+
   private TopicRights() {}
 
-  /** The rights for {@code command}. A command that is not named here is for members. */
+  /** The rights for {@code command}. */
   public static List<RequiredRight> needsOf(BrokerCommand command) {
-    if (command instanceof BrokerCommand.Publish publish) {
-      return toWrite(publish.topic());
-    } else if (command instanceof BrokerCommand.Schedule schedule) {
-      return toWrite(schedule.topic());
-    } else if (command instanceof BrokerCommand.Ask ask) {
-      return toWrite(ask.topic());
-    } else if (command instanceof BrokerCommand.Create create) {
-      return toDefine(create.topic(), create.options());
-    } else if (command instanceof BrokerCommand.Change change) {
-      return toDefine(change.topic(), change.options());
-    } else if (command instanceof BrokerCommand.Delete delete) {
-      return toWrite(delete.topic());
-    } else if (command instanceof BrokerCommand.Trim trim) {
-      return toWrite(trim.topic());
-    } else if (command instanceof BrokerCommand.DropGroup drop) {
-      return toWrite(drop.topic());
-    } else if (command instanceof BrokerCommand.Describe describe) {
-      return List.of(toRead(describe.topic()));
-    } else if (command instanceof BrokerCommand.Subscribe subscribe) {
-      return subscribe.readOnly()
-          ? List.of(RequiredRight.toWrite(RequiredRight.ALL))
-          : topicsOf(subscribe).map(TopicRights::toRead).toList();
-    }
-    return sessionOf(command).isPresent() || command instanceof BrokerCommand.Answer
-        ? List.of()
-        : List.of(RequiredRight.toWrite(RequiredRight.ALL));
+    return switch (command) {
+      case BrokerCommand.Publish(String topic, _, _) -> toWrite(topic);
+      case BrokerCommand.Schedule(String topic, _, _) -> toWrite(topic);
+      case BrokerCommand.Ask(String topic, _, _) -> toWrite(topic);
+      case BrokerCommand.Create(String topic, TopicOptions options) -> toDefine(topic, options);
+      case BrokerCommand.Change(String topic, TopicOptions options) -> toDefine(topic, options);
+      case BrokerCommand.Delete(String topic) -> toWrite(topic);
+      case BrokerCommand.Trim(String topic) -> toWrite(topic);
+      case BrokerCommand.DropGroup(String topic, _) -> toWrite(topic);
+      case BrokerCommand.Describe(String topic) -> List.of(toRead(topic));
+      case BrokerCommand.Subscribe wish ->
+          wish.readOnly() ? OF_MEMBERS : topicsOf(wish).map(TopicRights::toRead).toList();
+      case BrokerCommand.Settle _,
+          BrokerCommand.OpenSession _,
+          BrokerCommand.KeepAlive _,
+          BrokerCommand.CloseSession _,
+          BrokerCommand.ReadAhead _,
+          BrokerCommand.Resume _,
+          BrokerCommand.Unsubscribe _,
+          BrokerCommand.Answer _ ->
+          List.of();
+      case BrokerCommand.Load _,
+          BrokerCommand.Seek _,
+          BrokerCommand.Clock _,
+          BrokerCommand.Restrict _,
+          BrokerCommand.Upgrade _,
+          BrokerCommand.Dismiss _,
+          BrokerCommand.Requeue _,
+          BrokerCommand.Tick _ ->
+          OF_MEMBERS;
+    };
   }
 
   /** The session in which a bus sends {@code command}; empty if it needs none. */
   static Optional<String> sessionOf(BrokerCommand command) {
-    if (command instanceof BrokerCommand.Settle settle) {
-      return Optional.of(settle.session());
-    } else if (command instanceof BrokerCommand.OpenSession open) {
-      return Optional.of(open.session());
-    } else if (command instanceof BrokerCommand.KeepAlive keepAlive) {
-      return Optional.of(keepAlive.session());
-    } else if (command instanceof BrokerCommand.CloseSession close) {
-      return Optional.of(close.session());
-    } else if (command instanceof BrokerCommand.ReadAhead ahead) {
-      return Optional.of(ahead.session());
-    } else if (command instanceof BrokerCommand.Resume resume) {
-      return Optional.of(resume.session());
-    } else if (command instanceof BrokerCommand.Subscribe subscribe) {
-      return Optional.of(subscribe.session());
-    } else if (command instanceof BrokerCommand.Unsubscribe unsubscribe) {
-      return Optional.of(unsubscribe.session());
-    } else if (command instanceof BrokerCommand.Ask ask) {
-      return Optional.of(ask.replyTo().session());
-    }
-    return Optional.empty();
+    return switch (command) {
+      case BrokerCommand.Settle(String session, _) -> Optional.of(session);
+      case BrokerCommand.OpenSession(String session, _) -> Optional.of(session);
+      case BrokerCommand.KeepAlive(String session) -> Optional.of(session);
+      case BrokerCommand.CloseSession(String session) -> Optional.of(session);
+      case BrokerCommand.ReadAhead(String session, _, _) -> Optional.of(session);
+      case BrokerCommand.Resume(String session) -> Optional.of(session);
+      case BrokerCommand.Subscribe wish -> Optional.of(wish.session());
+      case BrokerCommand.Unsubscribe(String session, _) -> Optional.of(session);
+      case BrokerCommand.Ask(_, _, var replyTo) -> Optional.of(replyTo.session());
+      case BrokerCommand.Create _,
+          BrokerCommand.Delete _,
+          BrokerCommand.Trim _,
+          BrokerCommand.Load _,
+          BrokerCommand.Seek _,
+          BrokerCommand.Change _,
+          BrokerCommand.Describe _,
+          BrokerCommand.DropGroup _,
+          BrokerCommand.Publish _,
+          BrokerCommand.Schedule _,
+          BrokerCommand.Clock _,
+          BrokerCommand.Answer _,
+          BrokerCommand.Restrict _,
+          BrokerCommand.Upgrade _,
+          BrokerCommand.Dismiss _,
+          BrokerCommand.Requeue _,
+          BrokerCommand.Tick _ ->
+          Optional.empty();
+    };
   }
 
   /** The rights without which {@code wish} is read-only. */

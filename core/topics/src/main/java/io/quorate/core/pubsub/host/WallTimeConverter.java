@@ -196,12 +196,15 @@ public final class WallTimeConverter {
 
   /** Gives a delivery its wall time: the broker's time means nothing to subscribers. */
   public BrokerEffect withWallTime(BrokerEffect effect) {
-    if (effect instanceof BrokerEffect.DeliverRun run) {
-      return run.withTimestamp(wallMillis(run.timestampMillis()));
-    }
-    return effect instanceof BrokerEffect.Deliver deliver
-        ? deliver.withTimestamp(wallMillis(deliver.timestampMillis()))
-        : effect;
+    return switch (effect) {
+      case BrokerEffect.DeliverRun run -> run.withTimestamp(wallMillis(run.timestampMillis()));
+      case BrokerEffect.Deliver one -> one.withTimestamp(wallMillis(one.timestampMillis()));
+      case BrokerEffect.Missed _,
+          BrokerEffect.Assign _,
+          BrokerEffect.Answered _,
+          BrokerEffect.Ended _ ->
+          effect;
+    };
   }
 
   /** Returns whether {@code command} is a subscription that starts at a point in time. */

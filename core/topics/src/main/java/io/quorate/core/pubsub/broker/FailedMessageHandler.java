@@ -1,0 +1,134 @@
+package io.quorate.core.pubsub.broker;
+
+import io.quorate.core.pubsub.DeadLetterReason;
+import io.quorate.core.pubsub.Gap;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.Redelivery;
+import io.quorate.core.pubsub.RetryBackoff;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** Counts the failures of a {@link Cursor}'s messages, and repeats each one or gives it up. */
+final class FailedMessageHandler {
+  /** The reason of a failure by a lost subscriber. Part of the protocol, as is {@link #LATE}. */
+  static final String LOST = "its subscriber was lost";
+
+  static final String LATE = "not settled in time";
+
+  private final Cursor cursor;
+  private final Turn turn;
+
+  /**
+   * When which messages were given up, as far as the owner may not have heard of it: if it is lost,
+   * the next one is told. Not part of the captured state.
+   */
+  private final TreeMap<Long, Long> givenUp = new TreeMap<>();
+
+  FailedMessageHandler(Cursor cursor, Turn turn) {
+    this.cursor = cursor;
+    this.turn = turn;
+  }
+
+  /** {@code message} was not handled: it comes again, or is given up. */
+  void fail(UnsettledMessage message, long delayMillis, String reason) {
+    Redelivery redelivery = cursor.topic.options.redelivery();
+    message.failures++;
+    if (turn.hasRetryLevel && (reason.equals(LOST) || reason.equals(LATE))) {
+      message.losses++;
+    } else if (message.retryDelayMillis >= 0 && RetryBackoff.doubles(redelivery)) {
+      Duration first = Duration.ofMillis(message.retryDelayMillis);
+      delayMillis = RetryBackoff.doubled(first, ++message.exceptions).toMillis();
+    }
+    if (attemptsLeft(message) <= 0) {
+      giveUp(message, reason);
+    } else {
+      cursor.putBack(message, delayMillis);
+    }
+  }
+
+  private int mostDeliveries() {
+    Redelivery redelivery = cursor.topic.options.redelivery();
+    return turn.hasRetryLevel
+        ? RetryBackoff.mostDeliveries(redelivery)
+        : redelivery.maxDeliveries();
+  }
+
+  /** The number of further failures, other than exceptions, that end {@code message}. */
+  private int attemptsLeft(UnsettledMessage message) {
+    int counted = message.failures - message.exceptions;
+    return Math.min(
+        cursor.topic.options.redelivery().maxDeliveries() - counted,
+        mostDeliveries() - message.failures);
+  }
+
+  boolean isOnLastAttempt(UnsettledMessage message) {
+    return attemptsLeft(message) <= 1;
+  }
+
+  /**
+   * Returns whether {@code message} may crash its subscriber. A stated limit may leave no time for
+   * two losses, so its last attempts are kept from such crashes too.
+   */
+  boolean mustRunAlone(UnsettledMessage message) {
+    return message.losses >= 2
+        || (!RetryBackoff.hasDefaultLimit(cursor.topic.options.redelivery())
+            && attemptsLeft(message) <= 1 + message.losses);
+  }
+
+  /** {@code message} goes to the dead-letter topic, or is dropped and reported. */
+  void giveUp(UnsettledMessage message, String reason) {
+    PartitionEntry entry = cursor.log.get(message.sequence);
+    DeadLetterRouter router = new DeadLetterRouter(turn);
+    Optional<String> target = router.targetOf(cursor);
+    if (entry != null && target.isPresent()) {
+      DeadLetterReason why =
+          new DeadLetterReason(
+              cursor.topic.name,
+              cursor.partition,
+              message.sequence,
+              cursor.group.publicName(),
+              message.attempts,
+              reason);
+      Message letter = why.onto(DeadLetterRouter.asPublished(turn, entry.encoded()).decode());
+      if (!router.store(target.get(), letter)) {
+        if (turn.upgraded) {
+          // An attempt beyond the last one tells the bus to log the remedy.
+          message.failures = Math.max(message.failures, mostDeliveries());
+        }
+        // No room there now; it must not be lost, so it waits here, behind nothing but its key.
+        cursor.putBack(message, cursor.topic.ackTimeoutMillis);
+        return;
+      }
+      turn.noteLetter(target.get(), why);
+    } else if (cursor.owner != null) {
+      cursor.missed(message.sequence, message.sequence + 1, Gap.Reason.GIVEN_UP);
+      givenUp.values().removeIf(at -> at < cursor.owner.session.heardBeforeMillis());
+      givenUp.put(message.sequence, turn.nowMillis);
+    } else {
+      // No member can be told, so the next one to join gets the message once more.
+      cursor.putBack(message, 0);
+      return;
+    }
+    cursor.settle(message);
+  }
+
+  /** Tells the cursor's new owner of the given-up messages that {@code former} may have missed. */
+  void ownerChanged(BrokerSubscription former) {
+    if (former != null && !givenUp.isEmpty()) {
+      // A silent owner may be dead although its session has not ended yet.
+      long unheardMillis = Math.min(former.lostSinceMillis, former.session.heardMillis());
+      givenUp.values().removeIf(at -> at < unheardMillis);
+    }
+    if (cursor.owner != null) {
+      givenUp.replaceAll((_, _) -> turn.nowMillis);
+      givenUp.navigableKeySet().forEach(each -> cursor.missed(each, each + 1, Gap.Reason.GIVEN_UP));
+    }
+  }
+
+  /** Fails {@code lost} from the last to the first, so each key is rewound to its first failure. */
+  void failAsLost(List<UnsettledMessage> lost) {
+    lost.reversed().forEach(message -> fail(message, 0, LOST));
+  }
+}
