@@ -394,9 +394,10 @@ final class UnsettledMessageBuffer {
 
   /** Records that the subscriber has thrown, before {@link #fail}; returns the delay. */
   synchronized Duration countException(Turn turn, Duration retryDelay) {
-    return counts(turn) && RetryBackoff.doubles(turn.item().part.redelivery)
-        ? RetryBackoff.doubled(retryDelay, ++turn.item().exceptions)
-        : RetryBackoff.tenfold(retryDelay, turn.attempt());
+    Item item = turn.item();
+    return counts(turn)
+        ? RetryBackoff.delay(item.part.redelivery, retryDelay, ++item.exceptions)
+        : retryDelay;
   }
 
   /** The outcome for a message that has failed. */

@@ -6,7 +6,7 @@ import java.time.Duration;
  * The delays after which a subscriber gets a message again for which it has thrown, for
  * implementations of a bus. A delay depends on the attempts of its message alone.
  *
- * <p>The replicated state of a broker depends on {@link #doubled} and on the limits here.
+ * <p>The replicated state of a broker depends on {@link #delay} and on the limits here.
  *
  * @hidden
  * @since 0.4.0
@@ -21,7 +21,11 @@ public final class RetryBackoff {
   private static final int AMPLE_LIMIT = 1_000;
 
   private static final long MAX_NANOS = Duration.ofMinutes(10).toNanos();
+  private static final long MINUTE_NANOS = Duration.ofMinutes(1).toNanos();
   private static final int MAX_GROWTH = 60;
+
+  /** The time that the delays of a stated limit share, after their first three. */
+  private static final long SHARED_NANOS = Duration.ofMinutes(12).toNanos();
 
   private RetryBackoff() {}
 
@@ -30,22 +34,35 @@ public final class RetryBackoff {
     return redelivery.maxDeliveries() == DEFAULT_LIMIT;
   }
 
-  /** Returns whether the attempts suffice for {@link #doubled} delays. */
-  public static boolean doubles(Redelivery redelivery) {
-    return hasDefaultLimit(redelivery) || redelivery.maxDeliveries() >= AMPLE_LIMIT;
-  }
-
   /** The limit for the failures of all kinds together. */
   public static int mostDeliveries(Redelivery redelivery) {
     return hasDefaultLimit(redelivery) ? MOST_DELIVERIES_BY_DEFAULT : redelivery.maxDeliveries();
   }
 
   /** The delay after exception number {@code count}, from 1. */
-  public static Duration doubled(Duration first, int count) {
-    return grown(first, count, 2, Math.min(MAX_GROWTH * first.toNanos(), MAX_NANOS));
+  public static Duration delay(Redelivery redelivery, Duration first, int count) {
+    int limit = redelivery.maxDeliveries();
+    if (hasDefaultLimit(redelivery) || limit >= AMPLE_LIMIT) {
+      return grown(first, count, 2, longestNanos(first));
+    }
+    // Few deliveries need long delays to outlast an outage. More would only hold the key longer.
+    long share = Math.max(SHARED_NANOS / Math.max(1, limit - 4), MINUTE_NANOS);
+    return grown(first, count, 10, Math.clamp(share, longestNanos(first), MAX_NANOS));
   }
 
-  /** The delay for few attempts, and at a broker of 0.4.0, after {@code attempt}, from 1. */
+  /** The deliveries that a message has missed by waiting for a busy group. */
+  public static int missedDeliveries(Redelivery redelivery, Duration first, long waitedMillis) {
+    long eachMillis = Duration.ofNanos(Math.max(longestNanos(first), MINUTE_NANOS)).toMillis();
+    return hasDefaultLimit(redelivery)
+        ? Math.clamp(waitedMillis / eachMillis, 0, MOST_DELIVERIES_BY_DEFAULT)
+        : 0;
+  }
+
+  private static long longestNanos(Duration first) {
+    return Math.min(MAX_GROWTH * first.toNanos(), MAX_NANOS);
+  }
+
+  /** The delay at a broker of 0.4.0, after {@code attempt}, from 1. */
   public static Duration tenfold(Duration first, int attempt) {
     return grown(first, attempt, 10, MAX_NANOS);
   }

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -126,8 +127,8 @@ class FailingHandlerTest {
 
   @ParameterizedTest
   @EnumSource(Overflow.class)
-  void a_bad_message_becomes_a_dead_letter_before_its_partition_overflows(Overflow overflow) {
-    TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(1_000));
+  void a_bad_message_neither_fills_its_partition_nor_vanishes(Overflow overflow) {
+    TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(100));
     await(bus.create("jobs", small.withPartitions(1).withOverflow(overflow)));
     await(
         bus.subscribe(
@@ -135,12 +136,105 @@ class FailingHandlerTest {
 
     publish("bad", "no number");
     publish("bad", "-1");
-    for (int i = 0; i < 1_500; i++) {
+    for (int i = 0; i < 900; i++) {
       publish("order " + i, "" + i);
-      sim.run(Duration.ofMillis(100));
+      sim.run(Duration.ofSeconds(1));
     }
 
-    assertThat(done.size()).isEqualTo(1_501);
+    assertThat(done.size()).isEqualTo(901);
+    assertThat(letters()).isOne();
+    assertThat(stored()).isEqualTo(100);
+  }
+
+  private long stored() {
+    return await(bus.topics("jobs")).getFirst().partitions().getFirst().messages();
+  }
+
+  @ParameterizedTest
+  @EnumSource(Overflow.class)
+  void an_outage_of_a_small_tenant_in_a_full_partition_makes_no_dead_letter(Overflow overflow) {
+    TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(100));
+    await(bus.create("jobs", small.withPartitions(1).withOverflow(overflow)));
+    start(GROUP, job -> down && job.message().text().equals("small") ? failure() : finish(job, 1));
+
+    down = true;
+    for (int i = 0; i < 600; i++) {
+      publish("order " + i, i % 50 == 0 ? "small" : "large");
+      sim.run(Duration.ofSeconds(1));
+    }
+    down = false;
+    sim.run(Duration.ofSeconds(61));
+
+    assertThat(letters()).isZero();
+    assertThat(done.size()).isEqualTo(600);
+  }
+
+  @Test
+  void a_message_that_fails_for_ever_lets_its_partition_grow_for_half_an_hour() {
+    Redelivery endless = Redelivery.defaults().withMaxDeliveries(Integer.MAX_VALUE);
+    TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(10));
+    await(bus.create("jobs", small.withPartitions(1).withRedelivery(endless)));
+    start(GROUP, job -> job.sequence() == 0 ? failure() : finish(job, 1));
+
+    for (int minute = 0; minute < 40; minute++) {
+      publish("order " + minute, "paid");
+      sim.run(Duration.ofSeconds(61));
+    }
+
+    assertThat(stored()).isEqualTo(30);
+  }
+
+  private static CompletableFuture<Void> failure() {
+    return CompletableFuture.failedFuture(new IOException("no database"));
+  }
+
+  /** The handler manages ten calls a second. Each second brings seven messages, 7 % of them bad. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 4})
+  void bad_messages_do_not_crowd_out_good_ones_in_a_busy_handler(int partitions) {
+    await(bus.create("jobs", DURABLE.withPartitions(partitions)));
+    start(
+        GROUP.withCredits(16),
+        job -> finish(job, 100).thenRun(() -> Integer.parseInt(job.message().text())));
+
+    int good = 0;
+    for (int i = 0; i < 7 * 1_200; i++) {
+      boolean isBad = i % 14 == 0;
+      good += isBad ? 0 : 1;
+      publish("order " + i, isBad ? "bad" : "1");
+      sim.run(Duration.ofMillis(143));
+    }
+
+    assertThat(good - Collections.frequency(done, "1")).as("waiting good messages").isLessThan(35);
+    assertThat(letters()).as("bad messages of the first minutes").isGreaterThan(100);
+  }
+
+  @Test
+  void after_an_outage_the_failed_messages_go_before_a_backlog() {
+    await(bus.create("jobs", DURABLE.withPartitions(1)));
+    start(GROUP.withCredits(4), job -> down ? failure() : finish(job, 100));
+    down = true;
+    IntStream.range(0, 100).forEach(i -> publish("order " + i, "failed"));
+    sim.run(Duration.ofSeconds(30));
+
+    down = false;
+    IntStream.range(0, 1_000).forEach(i -> publish("new " + i, "new"));
+    sim.run(Duration.ofSeconds(15));
+
+    assertThat(Collections.frequency(done, "failed")).isEqualTo(100);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {6, 7, 10, 16})
+  void a_stated_limit_outlasts_ten_minutes_and_holds_a_key_no_longer_than_the_default(int limit) {
+    await(
+        bus.create("jobs", DURABLE.withRedelivery(Redelivery.defaults().withMaxDeliveries(limit))));
+    start(GROUP, _ -> failure());
+
+    publish("k", "job");
+    sim.run(Duration.ofMinutes(11));
+    assertThat(letters()).isZero();
+    sim.run(Duration.ofMinutes(3));
     assertThat(letters()).isOne();
   }
 

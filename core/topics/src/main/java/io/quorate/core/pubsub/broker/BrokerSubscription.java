@@ -421,6 +421,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
       case RELEASE -> cursor.putBack(message, 0);
     }
     if (settlement.verdict() == BrokerCommand.Verdict.ACK) {
+      cursor.lateRetries.noteResult(message, false);
       cursor.group.endBackoff();
     }
     boolean done =

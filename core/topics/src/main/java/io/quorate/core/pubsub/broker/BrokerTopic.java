@@ -15,11 +15,13 @@ import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
 import io.quorate.core.pubsub.broker.protocol.Refusal;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /** One topic: its partitions, its groups, and the producers it knows. */
 final class BrokerTopic {
@@ -29,6 +31,10 @@ final class BrokerTopic {
   private static final int BACKLOG_MESSAGES = 1_000_000;
 
   private static final long BACKLOG_BYTES = 256L << 20;
+
+  /** The time for which an unsettled message may keep settled ones stored beyond the limits. */
+  private static final long GRACE_MILLIS = Duration.ofMinutes(30).toMillis();
+
   private static final Retention DEFAULTS = Retention.defaults();
 
   /** One partition; due when its oldest message is too old. */
@@ -457,6 +463,9 @@ final class BrokerTopic {
       if (tombstone != null && !tombstone.equals(replaced) && mayDropTombstone(log, index)) {
         log.dropTombstone();
       } else if (options.overflow() == Overflow.DROP_OLDEST) {
+        if (laggingCursors(log, index).anyMatch(cursor -> leavesRoom(cursor, message))) {
+          return true;
+        }
         if (replaced != null && log.oldestSequence() == replaced.sequence()) {
           replaced = null;
           freedCount = 0;
@@ -466,7 +475,7 @@ final class BrokerTopic {
       } else if (isOldestSettled(log, index)) {
         log.dropOldest();
       } else {
-        return fitsBacklog(log, message);
+        return fitsBacklog(log, message) || isFullOfSettled(log, index, message);
       }
     }
     return true;
@@ -484,6 +493,37 @@ final class BrokerTopic {
         && log.bytes() + message.sizeBytes() <= mostBytes();
   }
 
+  /**
+   * Returns whether a full partition has room once its settled messages are left out. A log drops
+   * only its oldest message, so one that waits for a retry keeps all later ones stored.
+   */
+  private boolean isFullOfSettled(PartitionLog log, int index, EncodedMessage message) {
+    List<Cursor> lagging = laggingCursors(log, index).toList();
+    return !lagging.isEmpty() && lagging.stream().allMatch(cursor -> leavesRoom(cursor, message));
+  }
+
+  /** The cursors that need the oldest message; none once its grace is over. */
+  private Stream<Cursor> laggingCursors(PartitionLog log, int index) {
+    if (!turn.hasRetryLevel
+        || options.kind() == TopicKind.MEMORY
+        || log.isCompacted()
+        || turn.nowMillis - log.oldestMillis() >= GRACE_MILLIS) {
+      return Stream.empty();
+    }
+    return groups.values().stream()
+        .filter(ReadOnlySubscriberRules::holdsMessages)
+        .map(group -> group.cursors.get(index))
+        .filter(cursor -> ReadOnlySubscriberRules.workersFloor(cursor) <= log.oldestSequence());
+  }
+
+  /** Returns whether {@code message} fits beside unsettled messages of the log's mean size. */
+  private boolean leavesRoom(Cursor cursor, EncodedMessage message) {
+    PartitionLog log = cursor.log;
+    long count = cursor.mostUnsettled();
+    return count < Math.min(log.count(), mostMessages())
+        && count * Math.ceilDiv(log.bytes(), log.count()) + message.sizeBytes() <= mostBytes();
+  }
+
   private int mostMessages() {
     int limit = options.retention().maxMessages();
     return keepsUnsettled() && limit == DEFAULTS.maxMessages() ? BACKLOG_MESSAGES : limit;
@@ -492,13 +532,6 @@ final class BrokerTopic {
   private long mostBytes() {
     long limit = options.retention().maxBytes();
     return keepsUnsettled() && limit == DEFAULTS.maxBytes() ? BACKLOG_BYTES : limit;
-  }
-
-  /** Returns whether {@code log} is nearly full, and {@code sequence} is in its oldest quarter. */
-  boolean needsRoomOf(PartitionLog log, long sequence) {
-    return !log.isCompacted()
-        && (log.count() / 3 >= mostMessages() / 4 || log.bytes() / 3 >= mostBytes() / 4)
-        && sequence - log.start() < log.count() / 4;
   }
 
   private boolean keepsUnsettled() {

@@ -85,6 +85,7 @@ final class Cursor extends Timed {
 
   final KeyBacklogTable backlogs = new KeyBacklogTable(this);
 
+  final LateRetryQueue lateRetries = new LateRetryQueue();
   final CursorDispatcher dispatcher;
   final FailedMessageHandler failures;
 
@@ -171,9 +172,17 @@ final class Cursor extends Timed {
   boolean hasRoom() {
     int room = topic.options.redelivery().maxUnsettled();
     if (turn.hasRetryLevel && room == DEFAULT_ROOM) {
-      room = Math.min(room + ROOM_PER_DELAY * deadlines.delayedCount(), MAX_ROOM);
+      int delayed = deadlines.delayedCount() + lateRetries.size();
+      room = Math.min(room + ROOM_PER_DELAY * delayed, MAX_ROOM);
     }
     return unsettled.size() + runs.deliveries() < room;
+  }
+
+  /** An upper bound for the messages that the group has not settled. Costs no search. */
+  long mostUnsettled() {
+    return ReadOnlySubscriberRules.isBorrowed(this)
+        ? log.end() - provisional.parked()
+        : unsettled.size() + runs.deliveries() + backlogs.count() + (log.end() - next);
   }
 
   boolean settledWhenHandedOut() {
@@ -314,7 +323,11 @@ final class Cursor extends Timed {
     }
     SortedSet<BrokerSubscription> stalled = new TreeSet<>();
     for (UnsettledMessage message : deadlines.takeDue(turn.nowMillis)) {
-      if (message.state == State.DELAYED) {
+      if (message.state == State.DELAYED && LateRetryQueue.isLate(message)) {
+        move(message, State.DELAYED, NEVER);
+        lateRetries.add(message, turn.nowMillis);
+        turn.markDirty(this);
+      } else if (message.state == State.DELAYED) {
         move(message, State.READY, NEVER);
         turn.markDirty(this);
       } else if (message.state == State.IN_FLIGHT) {
@@ -360,6 +373,9 @@ final class Cursor extends Timed {
   /** Changes where {@code message} is. */
   void move(UnsettledMessage message, State state, long atMillis) {
     deadlines.remove(message);
+    if (message.isInLateRetryQueue()) {
+      lateRetries.remove(message);
+    }
     if (message.state == State.READY) {
       ready.remove(message.sequence);
       readyWithoutKey.remove(message.sequence);

@@ -38,7 +38,7 @@ final class CursorDispatcher {
         }
         return;
       }
-      if (cursor.ready.isEmpty() && !skipWhatIsGone()) {
+      if (cursor.ready.isEmpty() && !readyLateRetry() && !skipWhatIsGone()) {
         cursor.owner.wakeStarving();
         return;
       }
@@ -51,7 +51,9 @@ final class CursorDispatcher {
   }
 
   boolean hasWork() {
-    return !cursor.ready.isEmpty() || cursor.next < cursor.log.end();
+    return !cursor.ready.isEmpty()
+        || cursor.lateRetries.size() > 0
+        || cursor.next < cursor.log.end();
   }
 
   /** Returns whether messages without a key may go to any member of the group. */
@@ -96,7 +98,13 @@ final class CursorDispatcher {
           cursor.owner);
       return true;
     }
-    if ((taker == null && !cursor.owner.hasCredit()) || !skipWhatIsGone()) {
+    if (taker == null && !cursor.owner.hasCredit()) {
+      return false;
+    }
+    if (cursor.ready.isEmpty() && readyLateRetry()) {
+      return true;
+    }
+    if (!skipWhatIsGone()) {
       return false;
     }
     boolean hasKey = !cursor.log.atOrAfter(cursor.next).key().isEmpty();
@@ -112,6 +120,16 @@ final class CursorDispatcher {
       return true;
     }
     return false;
+  }
+
+  /** Makes a late retry ready, unless a new message goes first; returns whether it did. */
+  private boolean readyLateRetry() {
+    LateRetryQueue retries = cursor.lateRetries;
+    boolean isNext = retries.size() > 0 && (retries.hasTurn() || !skipWhatIsGone());
+    if (isNext) {
+      cursor.move(retries.take(turn.nowMillis), State.READY, Timed.NEVER);
+    }
+    return isNext;
   }
 
   /** Passes over what cannot be handed out; whether something can. */
@@ -160,7 +178,9 @@ final class CursorDispatcher {
     int end = span.from();
     do {
       run.add(entries.sizeBytes(end++));
+      cursor.lateRetries.notePassed();
     } while (end < span.to()
+        && !cursor.lateRetries.hasTurn()
         && entries.continuesRun(end)
         && recipientOf(entries.key(end), isShared) == to);
     run.keepKeys(entries, span.from());

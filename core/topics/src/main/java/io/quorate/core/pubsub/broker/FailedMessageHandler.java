@@ -34,14 +34,17 @@ final class FailedMessageHandler {
   /** {@code message} was not handled: it comes again, or is given up. */
   void fail(UnsettledMessage message, long delayMillis, String reason) {
     Redelivery redelivery = cursor.topic.options.redelivery();
+    int missed = 0;
     message.failures++;
     if (turn.hasRetryLevel && (reason.equals(LOST) || reason.equals(LATE))) {
       message.losses++;
-    } else if (message.retryDelayMillis >= 0 && RetryBackoff.doubles(redelivery)) {
+    } else if (message.retryDelayMillis >= 0) {
       Duration first = Duration.ofMillis(message.retryDelayMillis);
-      delayMillis = RetryBackoff.doubled(first, ++message.exceptions).toMillis();
+      delayMillis = RetryBackoff.delay(redelivery, first, ++message.exceptions).toMillis();
+      missed = RetryBackoff.missedDeliveries(redelivery, first, message.waitedMillis);
+      cursor.lateRetries.noteResult(message, true);
     }
-    if (attemptsLeft(message) <= 0) {
+    if (attemptsLeft(message) <= 0 || message.failures + missed >= mostDeliveries()) {
       giveUp(message, reason);
     } else {
       cursor.putBack(message, delayMillis);

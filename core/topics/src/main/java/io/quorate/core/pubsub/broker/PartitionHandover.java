@@ -25,6 +25,9 @@ final class PartitionHandover {
     BrokerSubscription former = cursor.owner;
     cursor.owner = to;
     cursor.generation = generation;
+    if (cursor.lateRetries.size() > 0) {
+      cursor.lateRetries.ownedSinceMillis = cursor.topic.turn.nowMillis;
+    }
     cursor.failures.ownerChanged(former);
     if (formerFailed) {
       cursor.failures.failAsLost(back);

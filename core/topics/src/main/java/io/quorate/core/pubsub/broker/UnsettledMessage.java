@@ -20,11 +20,17 @@ final class UnsettledMessage {
   int failures;
   int attempts;
 
-  /** From level 8 on, the failures with a doubled delay, which the default limit exempts. */
+  /** From level 8 on, the failures by an exception, which the default limit exempts. */
   int exceptions;
 
   /** From level 8 on, the failures by a subscriber that was lost or late. */
   int losses;
+
+  /** The time at which it last entered the {@link LateRetryQueue}. */
+  long dueSinceMillis;
+
+  /** The time that it has spent in the {@link LateRetryQueue}. */
+  long waitedMillis;
 
   /** From a {@link SubscriberNote.Threw} about the present delivery; otherwise -1. */
   int retryDelayMillis = -1;
@@ -50,5 +56,9 @@ final class UnsettledMessage {
     this.sequence = sequence;
     this.key = key;
     this.state = state;
+  }
+
+  boolean isInLateRetryQueue() {
+    return state == State.DELAYED && atMillis == Timed.NEVER;
   }
 }
