@@ -19,6 +19,7 @@ import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
+import io.quorate.core.pubsub.SubscriberMeters;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
@@ -171,6 +172,10 @@ public final class KafkaBus implements MessageBus {
     return !environment.inEventLoop()
         && !NettyThreads.isCurrent()
         && CallerBackpressure.of(environment) == CallerBackpressure.WAIT;
+  }
+
+  SubscriberMeters metersOf(TopicPattern pattern, SubscribeOptions wish) {
+    return new SubscriberMeters(environment, pattern, wish);
   }
 
   KafkaClients clients() {
@@ -342,6 +347,7 @@ public final class KafkaBus implements MessageBus {
 
   private void forget(KafkaSubscription reader, int number) {
     if (readers.remove(reader)) {
+      reader.meters.close();
       threads.release(number);
     }
   }

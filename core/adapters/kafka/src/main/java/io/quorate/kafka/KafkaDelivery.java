@@ -18,6 +18,7 @@ final class KafkaDelivery implements Delivery {
   private final UnsettledMessageBuffer.Turn turn;
   private final Message message;
   private final AtomicBoolean settled = new AtomicBoolean();
+  private volatile boolean isRefused;
 
   KafkaDelivery(KafkaSubscription reader, UnsettledMessageBuffer.Turn turn, Message message) {
     this.reader = reader;
@@ -67,9 +68,15 @@ final class KafkaDelivery implements Delivery {
   }
 
   private CompletableFuture<Void> fail(Duration delay, String reason, boolean forGood) {
+    isRefused = true;
     return settle() && reader.fail(turn, delay, reason, forGood)
         ? CompletableFuture.completedFuture(null)
         : fenced();
+  }
+
+  /** Returns whether the subscriber has called {@code nack} or {@code reject}. */
+  boolean isRefused() {
+    return isRefused;
   }
 
   private CompletableFuture<Void> fenced() {

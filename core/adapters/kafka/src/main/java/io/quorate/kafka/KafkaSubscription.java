@@ -7,6 +7,7 @@ import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
+import io.quorate.core.pubsub.SubscriberMeters;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
@@ -64,6 +65,7 @@ final class KafkaSubscription implements Subscription {
   private final SubscribeOptions options;
   private final UnsettledMessageBuffer buffer;
   private final OffsetCommitter commits;
+  final SubscriberMeters meters;
   private final SubscriberDispatcher dispatcher;
   private final DeadLetterWriter deadLetters;
   private final boolean automatic;
@@ -110,6 +112,7 @@ final class KafkaSubscription implements Subscription {
     this.options = options;
     this.buffer = new UnsettledMessageBuffer(options.credits());
     this.commits = new OffsetCommitter(bus, buffer);
+    this.meters = bus.metersOf(pattern, options);
     this.dispatcher = new SubscriberDispatcher(this, buffer, options, subscriber, calls);
     this.deadLetters = new DeadLetterWriter(bus, buffer, dispatcher, options.group().orElse(""));
     this.automatic = options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC;

@@ -122,12 +122,15 @@ final class SubscriberDispatcher {
     mayTakeNanos = Math.max(ackTimeout.toNanos(), options.handlingLimit().toNanos());
     Message message = KafkaRecordMapper.message(turn.record());
     KafkaDelivery delivery = new KafkaDelivery(reader, turn, message);
+    long beganNanos = reader.meters.begin();
     try {
       subscriber.onDelivery(delivery);
+      reader.meters.end(beganNanos, delivery.isRefused());
     } catch (Throwable e) {
+      reader.meters.end(beganNanos, true);
       // An exception affects only this subscriber.
       failures.threw(delivery, e, reader.nowNanos());
-      delivery.failIfOpen(options.retryDelay(), FailureInspector.text(e), options.rejects(e));
+      delivery.failIfOpen(options.retryDelay(), failures.reasonOf(e), options.rejects(e));
     }
     if (options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC) {
       delivery.ackIfOpen();

@@ -56,10 +56,10 @@ final class ListenerMethod {
     requireSignature(method);
     this.bean = target.bean();
     this.invocable = invocable(method, bean);
-    this.options = options;
     this.target = target;
     this.topicName = topic;
     this.name = target.type().getSimpleName() + "." + method.getName();
+    this.options = options.withName(name);
     this.observations = topics.observations();
     this.valueType =
         GenericTypeResolver.resolveType(method.getGenericParameterTypes()[0], target.type());

@@ -84,6 +84,11 @@ final class MemberSettingsReconciler implements AutoCloseable {
     return topics;
   }
 
+  /** The cluster's record of the settings of each topic; see {@link TopicSettingsReconciler}. */
+  ConsistentStore<String, String> topicSettings() {
+    return remote.all().view(Codec.STRING.encode("topic-settings/"), Codec.STRING, Codec.STRING);
+  }
+
   private CompletableFuture<?> apply() {
     String now = members.stream().map(NodeId::value).collect(Collectors.joining(","));
     return settings

@@ -1,6 +1,7 @@
 package io.quorate.spring;
 
 import io.micrometer.observation.ObservationRegistry;
+import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TypedTopic;
@@ -113,6 +114,15 @@ public final class QuorateTopics {
 
   Collection<TopicDeclaration> all() {
     return declared.values();
+  }
+
+  /** Empty on the application's own bus, which may have no cluster to remember the settings. */
+  Optional<TopicSettingsReconciler> settings() {
+    return bus instanceof ReplicatedTopics && beans.containsBean("quorateTopics")
+        ? Optional.of(
+            new TopicSettingsReconciler(
+                bus, beans.getBean(MemberSettingsReconciler.class).topicSettings()))
+        : Optional.empty();
   }
 
   MessageBus bus() {

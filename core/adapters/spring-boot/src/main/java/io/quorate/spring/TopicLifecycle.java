@@ -64,7 +64,7 @@ final class TopicLifecycle implements SmartLifecycle, SmartInitializingSingleton
     if (topics.all().isEmpty()) {
       return;
     }
-    TopicStartup startup = new TopicStartup(topics.bus(), admin);
+    TopicStartup startup = new TopicStartup(topics.bus(), topics.settings(), admin);
     CompletableFuture<?> started = startup.begin(List.copyOf(topics.all()), listeners);
     run = new Run(startup, started);
     try {

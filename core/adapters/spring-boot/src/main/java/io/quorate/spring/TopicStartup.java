@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates the declared topics, and subscribes the listeners once the node is ready. Each step is
- * repeated until it succeeds, since the other members may start much later. Used for one start.
- * Thread-safe.
+ * Creates or changes the declared topics, and subscribes the listeners once the node is ready. Each
+ * step is repeated until it succeeds, since the other members may start much later. Used for one
+ * start. Thread-safe.
  */
 final class TopicStartup {
   private static final Logger log = LoggerFactory.getLogger(TopicStartup.class);
@@ -39,6 +39,7 @@ final class TopicStartup {
       CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS, Runnable::run);
 
   private final MessageBus bus;
+  private final Optional<TopicSettingsReconciler> settings;
   private final NodeAdminHolder admin;
 
   /** The latest attempt of each listener. Guarded by this, as are the next two fields. */
@@ -51,8 +52,9 @@ final class TopicStartup {
   private boolean stopped;
   private volatile String obstacle = "the topics are not reachable yet";
 
-  TopicStartup(MessageBus bus, NodeAdminHolder admin) {
+  TopicStartup(MessageBus bus, Optional<TopicSettingsReconciler> settings, NodeAdminHolder admin) {
     this.bus = bus;
+    this.settings = settings;
     this.admin = admin;
   }
 
@@ -63,6 +65,9 @@ final class TopicStartup {
     // A topic would create its dead-letter topic with other options than the declared ones.
     ordered.sort(Comparator.comparingInt(topic -> deadLetterHops(topic, topics)));
     for (TopicDeclaration topic : ordered) {
+      if (settings.isPresent()) {
+        steps = steps.thenCompose(_ -> repeat(() -> settings.get().apply(topic)));
+      }
       steps = steps.thenCompose(done -> repeat(() -> create(topic)));
     }
     if (!listeners.isEmpty()) {

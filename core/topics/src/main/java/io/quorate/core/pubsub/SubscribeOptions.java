@@ -30,6 +30,7 @@ import java.util.Optional;
  * @param concurrency the most messages that the subscriber handles at once, never two of one key; 1
  *     to 1,024, and no more than {@code credits} take effect
  * @param rejectOn the exceptions, with their subclasses, that make a dead letter at once
+ * @param name the name of the subscriber in logs, metrics and dead letters
  */
 public record SubscribeOptions(
     Optional<String> group,
@@ -39,7 +40,8 @@ public record SubscribeOptions(
     Duration retryDelay,
     Duration handlingLimit,
     int concurrency,
-    List<Class<? extends Throwable>> rejectOn) {
+    List<Class<? extends Throwable>> rejectOn,
+    Optional<String> name) {
   private static final Duration HANDLING_LIMIT = Duration.ofHours(1);
 
   /** Equal to {@link StartPosition#LATEST}; its identity shows that no start was chosen. */
@@ -59,7 +61,10 @@ public record SubscribeOptions(
     Objects.requireNonNull(retryDelay, "retryDelay");
     Objects.requireNonNull(handlingLimit, "handlingLimit");
     rejectOn = List.copyOf(rejectOn);
-    group.ifPresent(name -> Text.requireName("group", name));
+    group.ifPresent(given -> Text.requireName("group", given));
+    if (name.filter(String::isBlank).isPresent()) {
+      throw new IllegalArgumentException("name must not be blank, was '" + name.get() + "'");
+    }
     if (credits < 1 || credits > BrokerLimits.MAX_CREDITS) {
       throw new IllegalArgumentException(
           "credits must be 1 to " + BrokerLimits.MAX_CREDITS + ", was " + credits);
@@ -89,7 +94,8 @@ public record SubscribeOptions(
         Duration.ofSeconds(1),
         HANDLING_LIMIT,
         1,
-        List.of());
+        List.of(),
+        Optional.empty());
   }
 
   /** As {@link #defaults}, as a member of {@code group}, which begins with all that is there. */
@@ -108,7 +114,8 @@ public record SubscribeOptions(
         retryDelay,
         handlingLimit,
         concurrency,
-        rejectOn);
+        rejectOn,
+        name);
   }
 
   /**
@@ -118,7 +125,15 @@ public record SubscribeOptions(
    */
   public SubscribeOptions withConcurrency(int concurrency) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
+        group,
+        start,
+        credits,
+        acknowledgement,
+        retryDelay,
+        handlingLimit,
+        concurrency,
+        rejectOn,
+        name);
   }
 
   /**
@@ -129,7 +144,15 @@ public record SubscribeOptions(
    */
   public SubscribeOptions withRejectOn(List<Class<? extends Throwable>> exceptions) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, exceptions);
+        group,
+        start,
+        credits,
+        acknowledgement,
+        retryDelay,
+        handlingLimit,
+        concurrency,
+        exceptions,
+        name);
   }
 
   /**
@@ -141,14 +164,48 @@ public record SubscribeOptions(
     return rejectOn.stream().anyMatch(type -> type.isInstance(failure));
   }
 
+  /**
+   * Names the subscriber in logs, metrics and the causes of its dead letters.
+   *
+   * @since 0.5.0
+   */
+  public SubscribeOptions withName(String name) {
+    return new SubscribeOptions(
+        group,
+        start,
+        credits,
+        acknowledgement,
+        retryDelay,
+        handlingLimit,
+        concurrency,
+        rejectOn,
+        Optional.of(name));
+  }
+
   public SubscribeOptions withStart(StartPosition start) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
+        group,
+        start,
+        credits,
+        acknowledgement,
+        retryDelay,
+        handlingLimit,
+        concurrency,
+        rejectOn,
+        name);
   }
 
   public SubscribeOptions withCredits(int credits) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
+        group,
+        start,
+        credits,
+        acknowledgement,
+        retryDelay,
+        handlingLimit,
+        concurrency,
+        rejectOn,
+        name);
   }
 
   /** The subscriber settles each delivery itself. */
@@ -161,16 +218,33 @@ public record SubscribeOptions(
         retryDelay,
         handlingLimit,
         concurrency,
-        rejectOn);
+        rejectOn,
+        name);
   }
 
   public SubscribeOptions withRetryDelay(Duration retryDelay) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
+        group,
+        start,
+        credits,
+        acknowledgement,
+        retryDelay,
+        handlingLimit,
+        concurrency,
+        rejectOn,
+        name);
   }
 
   public SubscribeOptions withHandlingLimit(Duration handlingLimit) {
     return new SubscribeOptions(
-        group, start, credits, acknowledgement, retryDelay, handlingLimit, concurrency, rejectOn);
+        group,
+        start,
+        credits,
+        acknowledgement,
+        retryDelay,
+        handlingLimit,
+        concurrency,
+        rejectOn,
+        name);
   }
 }

@@ -16,10 +16,11 @@ import org.slf4j.LoggerFactory;
  */
 public final class SubscriberFailureLog {
   private static final long INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
-  private static final String LINE = "subscriber threw delivery={} group={} failure={}";
+  private static final String LINE = "subscriber threw delivery={} group={} listener={} failure={}";
 
   private final Logger log;
   private final String group;
+  private final String listener;
 
   /** The time of the last warning for each class. Guarded by this. */
   private final Map<String, Long> warnedNanos = new HashMap<>();
@@ -31,21 +32,27 @@ public final class SubscriberFailureLog {
   SubscriberFailureLog(SubscribeOptions options, Logger log) {
     this.log = log;
     this.group = options.group().orElse("");
+    this.listener = options.name().orElse("");
   }
 
   /** Logs that the subscriber has thrown {@code failure} for {@code delivery}. */
   public void threw(Delivery delivery, Throwable failure, long nowNanos) {
     String text = FailureInspector.text(failure);
     if (!isDue(failure.getClass().getName(), nowNanos)) {
-      log.debug(LINE, delivery, group, text);
+      log.debug(LINE, delivery, group, listener, text);
       return;
     }
     try {
-      log.warn(LINE, delivery, group, text, failure);
+      log.warn(LINE, delivery, group, listener, text, failure);
     } catch (RuntimeException | Error unprintable) {
       // The exception is users' code too, and its methods may throw.
-      log.warn(LINE, delivery, group, text);
+      log.warn(LINE, delivery, group, listener, text);
     }
+  }
+
+  /** Describes {@code failure} for the broker, which logs and stores it with a dead letter. */
+  public String reasonOf(Throwable failure) {
+    return (listener.isEmpty() ? "" : listener + " threw ") + FailureInspector.text(failure);
   }
 
   private synchronized boolean isDue(String type, long nowNanos) {

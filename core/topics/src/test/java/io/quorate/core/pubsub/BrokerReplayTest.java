@@ -128,6 +128,43 @@ class BrokerReplayTest {
     assertThat(written).isGreaterThan(SEEDS / 2);
   }
 
+  /** A slow member, a backlog, and handlers that throw for most messages. */
+  @Test
+  void a_restored_replica_orders_late_retries_as_the_others_do() {
+    Random random = new Random(1);
+    CoreBench bench = new CoreBench();
+    bench.one(new BrokerCommand.Upgrade(BrokerCommand.Upgrade.RETRY_LEVEL));
+    bench.create("t", TopicOptions.of(TopicKind.DURABLE).withPartitions(2));
+    bench.open("s");
+    bench.subscribe("s", 1, "t", "g", 2);
+    for (int i = 0; i < 200; i++) {
+      bench.publish("t", i % 3 == 0 ? "" : "key " + i, "job");
+    }
+    List<BrokerEffect.Deliver> open = new ArrayList<>(bench.deliveries());
+    int mostAttempts = 0;
+
+    for (int i = 0; i < 400; i++) {
+      BrokerEffect.Deliver next = open.removeFirst();
+      mostAttempts = Math.max(mostAttempts, next.attempt());
+      BrokerCommand.Verdict verdict =
+          random.nextInt(5) == 0 ? BrokerCommand.Verdict.ACK : BrokerCommand.Verdict.NACK;
+      BrokerCommand settle =
+          new BrokerCommand.Settle(
+              "s",
+              List.of(
+                  SubscriberNoteCodec.encode(1, new SubscriberNote.Threw(next.tag(), 10)),
+                  new BrokerCommand.Settlement(1, next.tag(), 1, verdict, 0, "")));
+      BrokerCore replica = CoreBench.restored(CoreBench.bytes(bench.core));
+      bench.nowMillis += 100;
+      replica.step(bench.nowMillis, settle);
+      bench.step(settle);
+
+      assertThat(CoreBench.bytes(replica)).as("step %d", i).isEqualTo(CoreBench.bytes(bench.core));
+      open.addAll(bench.deliveries());
+    }
+    assertThat(mostAttempts).isGreaterThan(4);
+  }
+
   @Test
   void a_capture_does_not_change_while_the_core_goes_on() throws Exception {
     for (int seed = 0; seed < 30; seed++) {
@@ -169,10 +206,9 @@ class BrokerReplayTest {
   /** Only who was there when a message was given up tells the next owner of it as well. */
   private static List<BrokerEffect> withoutTellingAgain(BrokerCore.Step step) {
     return CoreBench.singles(step.effects()).stream()
-        .filter(
-            effect ->
-                !(effect instanceof BrokerEffect.Missed missed
-                    && missed.gap().reason() == Gap.Reason.GIVEN_UP))
+        .filter(effect ->
+            !(effect instanceof BrokerEffect.Missed missed
+                && missed.gap().reason() == Gap.Reason.GIVEN_UP))
         .toList();
   }
 
@@ -228,13 +264,15 @@ class BrokerReplayTest {
         case 0 -> new BrokerCommand.OpenSession(session(), 1_500);
         case 1 -> new BrokerCommand.Create(topic(), options());
         case 2 -> subscribe();
-        case 3 -> random.nextInt(3) == 0
-            ? new BrokerCommand.Unsubscribe(session(), random.nextInt(subscriptions + 1))
-            : new BrokerCommand.KeepAlive(session());
+        case 3 ->
+            random.nextInt(3) == 0
+                ? new BrokerCommand.Unsubscribe(session(), random.nextInt(subscriptions + 1))
+                : new BrokerCommand.KeepAlive(session());
         case 4 -> new BrokerCommand.Resume(session());
-        case 5 -> random.nextInt(4) == 0
-            ? new BrokerCommand.CloseSession(session())
-            : new BrokerCommand.Tick();
+        case 5 ->
+            random.nextInt(4) == 0
+                ? new BrokerCommand.CloseSession(session())
+                : new BrokerCommand.Tick();
         case 6 -> new BrokerCommand.Ask(topic(), message(), new ReplyTo(session(), messages));
         case 7 -> new BrokerCommand.Answer(new ReplyTo(session(), 1), message());
         case 8 ->
@@ -283,8 +321,7 @@ class BrokerReplayTest {
       }
       List<Message> some = new ArrayList<>();
       for (int i = random.nextInt(4); i >= 0; i--) {
-        some.add(
-            message().withDeliverAt(Instant.ofEpochMilli(1_000_000 + random.nextInt(30_000))));
+        some.add(message().withDeliverAt(Instant.ofEpochMilli(1_000_000 + random.nextInt(30_000))));
       }
       return new BrokerCommand.Schedule(topic(), Optional.empty(), some);
     }

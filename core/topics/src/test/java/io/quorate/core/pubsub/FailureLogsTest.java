@@ -26,7 +26,8 @@ class FailureLogsTest {
 
   @Test
   void each_class_of_exception_has_one_stack_trace_a_minute() {
-    SubscriberFailureLog log = new SubscriberFailureLog(SubscribeOptions.group("mail"), logger);
+    SubscriberFailureLog log =
+        new SubscriberFailureLog(SubscribeOptions.group("mail").withName("Mails.send"), logger);
     Exception outage = new IOException("no database");
     Exception bug = new IllegalStateException("no address");
 
@@ -35,7 +36,7 @@ class FailureLogsTest {
     }
 
     assertThat(warnings())
-        .allMatch(event -> event.getArguments().contains("mail"))
+        .allMatch(event -> event.getArguments().containsAll(List.of("mail", "Mails.send")))
         .extracting(SubstituteLoggingEvent::getThrowable)
         .containsExactly(outage, bug, outage);
   }

@@ -21,6 +21,7 @@ import io.quorate.core.pubsub.ReplyTo;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
+import io.quorate.core.pubsub.SubscriberMeters;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
@@ -209,6 +210,10 @@ public final class BrokerBus implements MessageBus {
 
   TopicCatalog catalog() {
     return catalog;
+  }
+
+  SubscriberMeters metersOf(BusSubscription subscription) {
+    return new SubscriberMeters(environment, subscription.pattern, subscription.options);
   }
 
   BusMeters meters() {

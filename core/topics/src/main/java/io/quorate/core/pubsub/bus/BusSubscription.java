@@ -403,6 +403,7 @@ final class BusSubscription implements Subscription {
       open = false;
       // The subscription may have to leave before the running call returns.
       runner.flush();
+      runner.meters.close();
       enqueue(new Closed(reason));
     }
   }

@@ -62,6 +62,8 @@ final class HeldDelivery implements Delivery {
   /** True once the handler has ended, or was abandoned. Guarded by this. */
   private boolean hasEnded;
 
+  private volatile boolean isRefused;
+
   HeldDelivery(BusSubscription subscription, BrokerEffect.Deliver effect, long nowNanos) {
     this.subscription = subscription;
     this.effect = effect;
@@ -136,6 +138,11 @@ final class HeldDelivery implements Delivery {
     return stage == Stage.QUEUED;
   }
 
+  /** Returns whether the subscriber has taken this delivery, and then failed or rejected it. */
+  boolean isRefused() {
+    return isRefused;
+  }
+
   /** Returns whether the subscriber is working on it. */
   synchronized boolean isTaken() {
     return stage == Stage.TAKEN;
@@ -201,6 +208,7 @@ final class HeldDelivery implements Delivery {
         return false;
       }
       stage = Stage.SETTLED;
+      isRefused = settlement.verdict() != Verdict.ACK;
     }
     subscription.settle(this, settlement, future);
     subscription.doneWith(this);

@@ -96,6 +96,11 @@ final class HeldRun {
     return running;
   }
 
+  /** The subscriber's thread: see {@link HeldDelivery#isRefused}, for the present call. */
+  synchronized boolean isCallRefused() {
+    return detached != null && detached.isRefused();
+  }
+
   /** Removes the deliveries that have not begun, and returns them as single ones. */
   synchronized List<HeldDelivery> takeRest() {
     List<HeldDelivery> rest = new ArrayList<>(effect.count() - next);

@@ -8,6 +8,7 @@ import io.quorate.core.pubsub.RetryBackoff;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.SubscriberFailureLog;
+import io.quorate.core.pubsub.SubscriberMeters;
 import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
@@ -34,6 +35,7 @@ final class SubscriberRunner {
   private static final int TURN = 64;
 
   final DeliverySelector selector;
+  final SubscriberMeters meters;
 
   /** Null if the subscription's own thread handles one delivery after the other. */
   final HandlerSlots slots;
@@ -81,6 +83,7 @@ final class SubscriberRunner {
             && bus.acknowledgeDelayNanos() > 0;
     this.runs = takesRuns ? new RunHandler(bus, subscription) : null;
     this.failures = new SubscriberFailureLog(options);
+    this.meters = bus.metersOf(subscription);
     this.observer = bus.observer();
     this.title = subscription.pattern.toString();
     observer.supplied(CallbackObserver.Kind.SUBSCRIBER, title);
@@ -227,12 +230,19 @@ final class SubscriberRunner {
 
   /** Calls the subscriber for a delivery of {@code run}; returns its failure, or null. */
   Throwable callFor(HeldRun run, int index) {
-    return SubscriberInvoker.failureOf(() -> subscriber.onDelivery(run.deliveryAt(index)));
+    long beganNanos = meters.begin();
+    Throwable failure =
+        SubscriberInvoker.failureOf(() -> subscriber.onDelivery(run.deliveryAt(index)));
+    meters.end(beganNanos, failure != null || run.isCallRefused());
+    return failure;
   }
 
   private void start(HeldDelivery delivery) {
+    long beganNanos = meters.begin();
     if (slots == null) {
-      finish(delivery, SubscriberInvoker.failureOf(() -> subscriber.onDelivery(delivery)));
+      Throwable failure = SubscriberInvoker.failureOf(() -> subscriber.onDelivery(delivery));
+      meters.end(beganNanos, failure != null || delivery.isRefused());
+      finish(delivery, failure);
       return;
     }
     try {
@@ -242,6 +252,7 @@ final class SubscriberRunner {
               SubscriberInvoker.whenEnded(
                   () -> call(delivery),
                   failure -> {
+                    meters.end(beganNanos, failure != null || delivery.isRefused());
                     // A failure returns the later deliveries of the key before it is free.
                     finish(delivery, failure);
                     free.run();
@@ -267,7 +278,7 @@ final class SubscriberRunner {
       return;
     }
     if (failure != null) {
-      String reason = FailureInspector.text(failure);
+      String reason = failures.reasonOf(failure);
       bus.meters().countFailure();
       failures.threw(delivery, failure, bus.nowNanos());
       if (options.rejects(failure)) {
@@ -275,7 +286,7 @@ final class SubscriberRunner {
       } else if (delivery.isTaken()) {
         retry(delivery, reason);
       }
-      observer.threw(CallbackObserver.Kind.SUBSCRIBER, title, reason);
+      observer.threw(CallbackObserver.Kind.SUBSCRIBER, title, FailureInspector.text(failure));
     } else {
       observer.returned(CallbackObserver.Kind.SUBSCRIBER, title);
     }
@@ -297,9 +308,10 @@ final class SubscriberRunner {
     }
     log.warn(
         "a handler has outlasted its time limit, and the subscription continues without it; raise"
-            + " withHandlingLimit if the job needs longer delivery={} group={}",
+            + " withHandlingLimit if the job needs longer delivery={} group={} listener={}",
         delivery,
-        options.group().orElse(""));
+        options.group().orElse(""),
+        options.name().orElse(""));
     // A failure returns the later deliveries of the key before it is free.
     delivery.settleIfOpen(Verdict.NACK, 0, "not handled in time");
     if (slots != null) {
