@@ -61,6 +61,20 @@ final class ShopDatabase {
     down = false;
   }
 
+  void execute(String sql) throws SQLException {
+    try (Statement statement = own.createStatement()) {
+      statement.execute(sql);
+    }
+  }
+
+  /** The number of orders that were booked after a later one, for each customer who has any. */
+  Map<String, Long> overtaken() throws SQLException {
+    return query(
+        "select account, count(*) from (select account, cents, lag(cents) over (partition by"
+            + " account order by _rowid_) former from entries where account <> 'revenue') where"
+            + " cents > former group by account");
+  }
+
   /** The committed balance of each account. */
   Map<String, Long> balances() throws SQLException {
     return query("select account, sum(cents) from entries group by account");

@@ -126,8 +126,6 @@ public final class ShopRestarts {
     SpringProcesses.await("the outage", database::isDown);
     Thread.sleep(OUTAGE.toMillis());
     database.recover();
-    // The orders of all other customers wait for a retry. Any success ends those delays.
-    order("newcomer", 1);
     awaitMoreRequests();
     loaded = false;
     for (Thread customer : customers) {

@@ -35,7 +35,7 @@ final class SpringProcesses {
     command.add("--quorate.node=" + node);
     command.add("--quorate.directory=" + folder.resolve(node));
     for (String member : NODES) {
-      command.add("--quorate.members." + member + "=127.0.0.1:" + ports[NODES.indexOf(member)]);
+      command.add("--quorate.members." + member + "=127.0.0.1:" + nodePort(member));
     }
     command.addAll(List.of("--server.address=127.0.0.1", "--server.port=" + httpPort(node)));
     running.put(
@@ -45,6 +45,10 @@ final class SpringProcesses {
             .redirectOutput(
                 ProcessBuilder.Redirect.appendTo(folder.resolve(node + ".log").toFile()))
             .start());
+  }
+
+  int nodePort(String node) {
+    return ports[NODES.indexOf(node)];
   }
 
   int httpPort(String node) {
