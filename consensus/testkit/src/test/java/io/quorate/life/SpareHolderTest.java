@@ -294,6 +294,30 @@ class SpareHolderTest {
   }
 
   @Test
+  void the_next_receiver_gets_the_newest_model_if_the_first_is_lost_with_it() {
+    TRAINERS.forEach(this::store);
+    job.parameters = 200_000;
+    job.train(TRAINERS, 1);
+    CheckpointId pinned = shop.await(store("n4").latest()).orElseThrow().id();
+    shop.await(store("n4").pin(pinned));
+    job.train(TRAINERS, 2);
+    String newest = "ranker/" + shop.await(store("n4").latest()).orElseThrow().id() + "/manifest";
+    Predicate<String> hasNewest = node -> filesOn(node).anyMatch(newest::equals);
+    assertThat(VOTERS).noneMatch(hasNewest);
+    VOTERS.forEach(node -> shop.simulation.network().bandwidth(NodeId.of(node), 1_000_000));
+    TRAINERS.forEach(node -> shop.node(node).closeGradually());
+    TRAINERS.forEach(node -> shop.node(node).stop());
+    shop.simulation.runUntil(() -> VOTERS.stream().anyMatch(hasNewest), Duration.ofMinutes(2));
+    shop.run(1);
+    shop.node(VOTERS.stream().filter(hasNewest).findFirst().orElseThrow()).wipe();
+    shop.simulation.runUntil(
+        () -> TRAINERS.stream().noneMatch(node -> shop.node(node).isRunning()),
+        Duration.ofMinutes(10));
+
+    assertThat(VOTERS).anyMatch(hasNewest);
+  }
+
+  @Test
   void another_voter_takes_the_model_if_the_first_receiver_fails_during_the_copy() {
     job.parameters = 200_000;
     job.train(TRAINERS, 1);

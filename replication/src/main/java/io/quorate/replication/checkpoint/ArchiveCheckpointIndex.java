@@ -64,7 +64,7 @@ final class ArchiveCheckpointIndex {
   ArchiveCheckpointIndex(CheckpointArchive archive, ArchiveShardTransfer transfers, int keepLast) {
     this.archive = archive;
     this.transfers = transfers;
-    this.pins = new ArchivePinTable(transfers);
+    this.pins = new ArchivePinTable(archive, transfers);
     this.keepLast = keepLast;
   }
 

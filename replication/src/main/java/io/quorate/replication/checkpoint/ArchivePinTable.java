@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -24,11 +25,23 @@ import java.util.Optional;
 final class ArchivePinTable {
   private static final int HASH_DIGITS = 16;
 
+  /**
+   * Only pins are read although they may be missing, so a user's archive may throw any exception
+   * for them. A shard then counts as missing if this many reads fail while its manifest is
+   * readable.
+   */
+  private static final int DOUBTFUL_READS = 5;
+
   private record Mark(CheckpointId id, ShardInfo shard, byte[] content) {}
 
+  private final CheckpointArchive archive;
   private final ArchiveShardTransfer transfers;
 
-  ArchivePinTable(ArchiveShardTransfer transfers) {
+  /** True once the archive has reported a missing shard as its interface requires. */
+  private volatile boolean namesMissingShards;
+
+  ArchivePinTable(CheckpointArchive archive, ArchiveShardTransfer transfers) {
+    this.archive = archive;
     this.transfers = transfers;
   }
 
@@ -57,6 +70,17 @@ final class ArchivePinTable {
     if (holder.isEmpty() ? changes % 2 == 1 : isHeld(id, changes, holder)) {
       add(mark(id, changes + 1, Optional.empty()));
     }
+  }
+
+  /** Returns whether a pin would remain after {@link #unpin} for each of {@code holders}. */
+  boolean isPinnedExceptBy(CheckpointId id, List<String> holders) throws IOException {
+    int changes = changes(id);
+    for (String holder : holders) {
+      if (holder.isEmpty() || isHeld(id, changes, holder)) {
+        return false;
+      }
+    }
+    return changes % 2 == 1;
   }
 
   private boolean isHeld(CheckpointId id, int changes, String holder) throws IOException {
@@ -103,18 +127,24 @@ final class ArchivePinTable {
 
   /** The length of the stored shard, or any larger number if it is too long; 0 if it is missing. */
   private long storedBytes(Mark mark) throws IOException {
-    LimitedCounter counter = new LimitedCounter(mark.content.length);
-    try {
-      transfers.download(mark.id, mark.shard, counter);
-    } catch (FileNotFoundException | NoSuchFileException | RuntimeException e) {
-      // Earlier releases never asked for missing shards, so users' archives may throw anything.
-      return counter.bytes;
-    } catch (IOException e) {
-      if (counter.bytes <= mark.content.length) {
-        throw e;
+    for (int attempt = 0; attempt < DOUBTFUL_READS; attempt++) {
+      LimitedCounter counter = new LimitedCounter(mark.content.length);
+      try {
+        transfers.download(mark.id, mark.shard, counter);
+        return counter.bytes;
+      } catch (FileNotFoundException | NoSuchFileException e) {
+        namesMissingShards = true;
+        return counter.bytes;
+      } catch (IOException | RuntimeException e) {
+        if (counter.bytes > mark.content.length) {
+          return counter.bytes;
+        } else if (namesMissingShards) {
+          throw new IOException("cannot read the pin of " + mark.id + ": " + e, e);
+        }
+        archive.readManifest(mark.id); // throws during an outage
       }
     }
-    return counter.bytes;
+    return 0;
   }
 
   private void add(Mark mark) throws IOException {

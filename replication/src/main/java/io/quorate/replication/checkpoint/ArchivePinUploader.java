@@ -11,8 +11,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * Copies the changes of this node's pins to an {@link ArchivePinTable}. {@link #changed} and {@link
- * #isIdle} are thread-safe, and {@link #pinnedBy} is as thread-safe as the archive. The other
- * methods belong to one thread at a time.
+ * #isIdle} are thread-safe, and {@link #isPinned} and {@link #pinnedBy} are as thread-safe as the
+ * archive. The other methods belong to one thread at a time.
  */
 final class ArchivePinUploader {
   /** The checkpoints of one turn. Uploads of checkpoints wait meanwhile. */
@@ -35,11 +35,21 @@ final class ArchivePinUploader {
   }
 
   /**
-   * Records that the archive may lack a change.
+   * Records that the archive may lack a change. Blocks for a removal.
    *
    * @param removed the holder whose pin has ended; an empty text stands for any holder
    */
-  void changed(CheckpointId id, Optional<String> removed) {
+  synchronized void changed(CheckpointId id, Optional<String> removed) {
+    removed.ifPresent(holder -> files.pinRemovals().add(id, holder));
+    remember(id, removed);
+  }
+
+  /** Continues the removals of earlier processes. */
+  synchronized void resume() {
+    files.pinRemovals().all().forEach((id, holder) -> remember(id, Optional.of(holder)));
+  }
+
+  private void remember(CheckpointId id, Optional<String> removed) {
     changes.compute(
         id,
         (_, earlier) -> {
@@ -65,7 +75,7 @@ final class ArchivePinUploader {
       try {
         if (!listed.contains(id)) {
           // The upload of a pinned checkpoint records its pin again.
-          changes.remove(id);
+          forget(id, changes.get(id));
         } else if (left-- > 0) {
           copy(id);
         }
@@ -90,23 +100,31 @@ final class ArchivePinUploader {
     if (holder.isPresent()) {
       pins.pin(id, holder.get());
     }
-    changes.remove(id, removed);
+    forget(id, removed);
+  }
+
+  private synchronized void forget(CheckpointId id, String[] copied) {
+    if (changes.get(id) == copied) {
+      files.pinRemovals().remove(id);
+      changes.remove(id);
+    }
+  }
+
+  private List<String> removedHolders(CheckpointId id) {
+    return List.of(changes.getOrDefault(id, new String[0]));
   }
 
   /** Returns whether the archive has a pin for {@code id} that this node has not removed. */
   boolean isPinned(CheckpointId id) throws IOException {
-    if (!archived.newestFirst().contains(id)) {
-      return false;
-    }
-    copy(id);
-    return pins.isPinned(id);
+    List<String> removed = removedHolders(id);
+    return archived.newestFirst().contains(id) && pins.isPinnedExceptBy(id, removed);
   }
 
   /** The archived checkpoints that {@code holder} has pinned. */
   List<CheckpointId> pinnedBy(String holder) throws IOException {
     List<CheckpointId> found = new ArrayList<>();
     for (CheckpointId id : archived.newestFirst()) {
-      List<String> removed = List.of(changes.getOrDefault(id, new String[0]));
+      List<String> removed = removedHolders(id);
       if (!removed.contains(holder) && !removed.contains("") && pins.isPinnedBy(id, holder)) {
         found.add(id);
       }

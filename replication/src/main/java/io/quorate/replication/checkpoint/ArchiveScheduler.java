@@ -153,7 +153,7 @@ final class ArchiveScheduler {
     compare(0);
   }
 
-  /** Copies a change of a pin to the archive, as {@link ArchivePinUploader#changed}. Any thread. */
+  /** Copies a change of a pin to the archive, as {@link ArchivePinUploader#changed}. Blocks. */
   void pinChanged(CheckpointId id, Optional<String> removed) {
     uploads.pins().changed(id, removed);
     scope.finish(this::copyPins);
@@ -193,7 +193,7 @@ final class ArchiveScheduler {
 
   /** Completes with whether the archive has a pin for {@code id}. */
   CompletableFuture<Boolean> isPinned(CheckpointId id) {
-    return watch("pins", uploading, () -> uploads.pins().isPinned(id));
+    return watch("pins", downloading, () -> uploads.pins().isPinned(id));
   }
 
   /** Completes with the archived checkpoints that {@code holder} has pinned. */

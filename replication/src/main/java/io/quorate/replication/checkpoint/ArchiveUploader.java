@@ -23,6 +23,12 @@ final class ArchiveUploader {
   /** Some servers need this long to count the space of a deleted checkpoint as free. */
   private static final long QUOTA_LAG_NANOS = Duration.ofMinutes(5).toNanos();
 
+  /**
+   * The newest pins of a job that each comparison sets again. A reader elsewhere may have pinned
+   * and unpinned such a checkpoint, and an archive has only one pin for it.
+   */
+  private static final int RENEWED_PINS = 2;
+
   private final CheckpointArchive archive;
   private final ArchiveCheckpointIndex archived;
   private final CheckpointFiles files;
@@ -65,13 +71,17 @@ final class ArchiveUploader {
    *     again
    */
   Missing missingIn(List<CheckpointId> ids, boolean isRequested) throws IOException {
+    if (!hasFoundPins) {
+      pins.resume();
+    }
     Missing missing = new Missing(new ArrayList<>(), new ArrayList<>());
     for (Map.Entry<String, List<CheckpointId>> job : Retention.byJob(files).entrySet()) {
       List<CheckpointInfo> here = readable(job.getValue());
+      int newerPins = 0;
       for (CheckpointInfo info : here) {
         boolean isNewest = info.equals(here.get(0));
         boolean isPinned = files.pinned(info.id());
-        if (isPinned && !hasFoundPins) {
+        if (isPinned && (!hasFoundPins || newerPins++ < RENEWED_PINS)) {
           pins.changed(info.id(), Optional.empty());
         }
         if (!(isNewest || isPinned)

@@ -34,6 +34,7 @@ import org.slf4j.LoggerFactory;
  * DIRECTORY/ID/archived    if it was uploaded to an archive, or downloaded from one
  * DIRECTORY/ID/saving      locked by whoever writes the checkpoint
  * DIRECTORY/spare          an empty marker, present until an application opens the store here
+ * DIRECTORY/unpinned/ID    see {@link PinRemovalFiles}
  * </pre>
  *
  * <p>A directory without a manifest is a save that did not finish, or a deletion that did not
@@ -486,6 +487,10 @@ final class CheckpointFiles {
     listing.change(id, () -> storage.delete(path(id) + "/" + PIN));
     storage.syncDirectory(path(id));
     holder.ifPresent(_ -> pinListener.accept(id, holder));
+  }
+
+  PinRemovalFiles pinRemovals() {
+    return new PinRemovalFiles(storage, directory + "/unpinned");
   }
 
   boolean wasArchived(CheckpointId id) {

@@ -1,21 +1,14 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Sets and removes the pins of a store, and informs its peers and its archive. Thread-safe. */
 final class CheckpointPinner {
-  private static final Logger log = LoggerFactory.getLogger(CheckpointPinner.class);
-
   private final ReplicatedCheckpointStore store;
   private final Scope scope;
   private final CheckpointFiles files;
@@ -90,24 +83,11 @@ final class CheckpointPinner {
     archiver.ifPresent(its -> its.pinChanged(id, Optional.of(holder)));
   }
 
-  /** Adds the pins of {@code holder} in the archive, and sorts all newest first. On the loop. */
-  CompletableFuture<List<CheckpointId>> withArchived(List<CheckpointId> here, String holder) {
-    if (archiver.isEmpty()) {
-      return CompletableFuture.completedFuture(here);
-    }
+  /** The pins of {@code holder} in the archive. On the loop. */
+  CompletableFuture<List<CheckpointId>> archivedPinsOf(String holder) {
     return archiver
-        .get()
-        .pinnedBy(holder)
-        .handle((archived, failure) -> {
-          if (failure != null) {
-            log.warn("pins in the archive not read reason={}", FailureInspector.reason(failure));
-            return here;
-          }
-          return Stream.concat(here.stream(), archived.stream())
-              .distinct()
-              .sorted(Comparator.reverseOrder())
-              .toList();
-        });
+        .map(its -> its.pinnedBy(holder))
+        .orElseGet(() -> CompletableFuture.completedFuture(List.of()));
   }
 
   private Optional<CheckpointMessage> removePin(CheckpointId id, String holder) {

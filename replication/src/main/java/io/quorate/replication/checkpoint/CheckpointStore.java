@@ -216,11 +216,19 @@ public interface CheckpointStore extends Lifecycle {
   /** Removes the pin of {@code id} if {@code holder} has it. */
   CompletableFuture<Void> unpin(CheckpointId id, String holder);
 
-  /**
-   * The checkpoints that {@code holder} has pinned, on this node and in the archive if that
-   * answers. {@link #fetch} brings the latter to this node.
-   */
+  /** The checkpoints on this node that {@code holder} has pinned. */
   CompletableFuture<List<CheckpointId>> pinnedBy(String holder);
+
+  /**
+   * The checkpoints that {@code holder} has pinned in the archive, newest first; none without an
+   * archive. {@link #fetch} brings them to this node. Makes a request for each archived checkpoint,
+   * and fails if the archive does.
+   *
+   * @since 0.5.0
+   */
+  default CompletableFuture<List<CheckpointId>> archivedPinsOf(String holder) {
+    return CompletableFuture.completedFuture(List.of());
+  }
 
   /**
    * Deletes all but the newest {@code keepLast}, the pinned, those being read, and the newest that

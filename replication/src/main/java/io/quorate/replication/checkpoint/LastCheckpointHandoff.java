@@ -8,9 +8,7 @@ import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.Result;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -51,8 +49,8 @@ final class LastCheckpointHandoff {
   /** The answers of the other nodes to {@link CheckpointMessage.IsSpare}, requested together. */
   private final Map<NodeId, CompletableFuture<Boolean>> probes = new TreeMap<>();
 
-  /** The checkpoints that no staying node has yet, the newest of each job first. */
-  private final Deque<CheckpointId> left = new ArrayDeque<>();
+  /** The checkpoints that one staying node must have, the newest of each job first. */
+  private final List<CheckpointId> wanted = new ArrayList<>();
 
   /** The failures of the nodes that were tried. */
   private final List<String> problems = new ArrayList<>();
@@ -88,7 +86,7 @@ final class LastCheckpointHandoff {
     candidates.forEach(node -> probes.put(node, probe(node)));
     return peers
         .onDisk(this::newestAndPinned)
-        .thenAccept(left::addAll)
+        .thenAccept(wanted::addAll)
         .thenCompose(found -> offerToFirst(candidates))
         .exceptionally(failure -> {
           log.warn(
@@ -142,7 +140,7 @@ final class LastCheckpointHandoff {
 
   /** Tries the nodes in their order, but the trainers in the order of their answers. */
   private CompletableFuture<Void> offerToFirst(List<NodeId> nodes) {
-    if (left.isEmpty()) {
+    if (wanted.isEmpty()) {
       return CompletableFuture.allOf();
     } else if (nodes.isEmpty()) {
       return CompletableFuture.failedFuture(new RefusedException(String.join("; ", problems)));
@@ -155,7 +153,7 @@ final class LastCheckpointHandoff {
         probes
             .get(node)
             .thenAccept(isSpare -> requireEligible(node, isSpare))
-            .thenCompose(eligible -> offerLeft(node))
+            .thenCompose(eligible -> offerFrom(0, node))
             .exceptionallyComposeAsync(
                 failure -> {
                   problems.add(node + ": " + FailureInspector.reason(failure));
@@ -174,14 +172,15 @@ final class LastCheckpointHandoff {
     }
   }
 
-  private CompletableFuture<Void> offerLeft(NodeId node) {
-    CheckpointId id = left.peek();
-    return id == null
-        ? CompletableFuture.allOf()
-        : offer(node, id, new TransferStallDetector(scope, STALL.toNanos()))
-            .thenCompose(kept -> peers.copyPin(node, id))
-            .thenRunAsync(left::remove, scope)
-            .thenCompose(pinned -> offerLeft(node));
+  /** Each receiver gets all checkpoints, since one that has failed may have lost its copies. */
+  private CompletableFuture<Void> offerFrom(int index, NodeId node) {
+    if (index == wanted.size()) {
+      return CompletableFuture.allOf();
+    }
+    CheckpointId id = wanted.get(index);
+    return offer(node, id, new TransferStallDetector(scope, STALL.toNanos()))
+        .thenCompose(kept -> peers.copyPin(node, id))
+        .thenComposeAsync(pinned -> offerFrom(index + 1, node), scope);
   }
 
   /** Repeats the request while {@code node} makes progress. */

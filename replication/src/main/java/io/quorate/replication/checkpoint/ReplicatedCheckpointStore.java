@@ -577,7 +577,17 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         result ->
             scope
                 .blocking(directory, here)
-                .thenCompose(found -> pinner.withArchived(found, holder))
+                .whenComplete((value, failure) -> finish(result, value, failure)));
+  }
+
+  @Override
+  public CompletableFuture<List<CheckpointId>> archivedPinsOf(String holder) {
+    named(holder);
+    return calls.begin(
+        StoreCallRunner.NO_LIMIT,
+        result ->
+            pinner
+                .archivedPinsOf(holder)
                 .whenComplete((value, failure) -> finish(result, value, failure)));
   }
 

@@ -106,14 +106,14 @@ class ArchivePinsTest {
     await(store().whenArchived());
     await(store().pin(taken));
     replaceMachine();
-    assertThat(await(store().pinnedBy("best"))).containsExactly(own);
-    assertThat(await(store().pinnedBy("other"))).isEmpty();
+    assertThat(await(store().archivedPinsOf("best"))).containsExactly(own);
+    assertThat(await(store().archivedPinsOf("other"))).isEmpty();
 
     await(store().fetch(taken));
     await(store().pin(taken, "best"));
     await(store().unpin(taken, "best"));
     await(store().unpin(own, "best"));
-    assertThat(await(store().pinnedBy("best"))).isEmpty();
+    assertThat(await(store().archivedPinsOf("best"))).isEmpty();
     assertThat(archivedAfterMoreSaves()).contains(taken).doesNotContain(own);
   }
 
@@ -122,7 +122,8 @@ class ArchivePinsTest {
     memory.keepsManifests = true;
     CheckpointId id = save();
     ArchivePinTable pins =
-        new ArchivePinTable(new ArchiveShardTransfer(memory, trainer.environment().clock()));
+        new ArchivePinTable(
+            memory, new ArchiveShardTransfer(memory, trainer.environment().clock()));
     for (int i = 0; i < 21; i++) {
       await(i % 2 == 0 ? store().pin(id) : store().unpin(id));
       await(store().whenArchived());
@@ -158,6 +159,70 @@ class ArchivePinsTest {
     replaceMachine();
 
     assertThat(archivedAfterMoreSaves()).contains(better).doesNotContain(former);
+  }
+
+  @Test
+  void an_unpin_during_an_outage_outlasts_a_restart() throws IOException {
+    CheckpointId former = save();
+    await(store().pin(former));
+    save();
+    memory.isDown = true;
+    await(store().unpin(former));
+    trainer.crash();
+    memory.isDown = false;
+    trainer.restart();
+
+    assertThat(archivedAfterMoreSaves()).doesNotContain(former);
+    assertThat(trainer.environment().storage().list("checkpoints/unpinned")).isEmpty();
+  }
+
+  @Test
+  void a_throttled_read_is_no_missing_pin() throws IOException {
+    CheckpointId good = save();
+    await(store().pin(good));
+    replaceMachine();
+    memory.throttledPinReads = 3;
+
+    assertThat(archivedAfterMoreSaves()).contains(good).hasSize(4);
+  }
+
+  @Test
+  void an_archive_that_wraps_each_failure_is_cleaned_and_keeps_pins() throws IOException {
+    memory.hidesMissingObjects = true;
+    CheckpointId good = save();
+    await(store().pin(good));
+    save();
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).contains(good).hasSize(4);
+  }
+
+  @Test
+  void a_pin_outlasts_the_pin_and_unpin_of_a_reader() throws IOException {
+    CheckpointId best = save();
+    await(store().pin(best, "best"));
+    await(store().whenArchived());
+    CheckpointStore reader =
+        CheckpointStore.open(
+            simulation.environment(NodeId.of("reader")), CheckpointOptions.in("read"), archive);
+    await(reader.fetch(best));
+    await(reader.pin(best));
+    await(reader.whenArchived());
+    await(reader.unpin(best));
+    await(reader.whenArchived());
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).contains(best);
+  }
+
+  @Test
+  void own_pins_are_listed_during_a_long_upload() {
+    memory.beforeWrite = () -> simulation.takeTime(Duration.ofHours(1));
+    Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[] {7}));
+    CheckpointId id = await(store().save(1, Map.of(), shards, SaveProgress.NONE)).id();
+    await(store().pin(id, "best"));
+
+    assertThat(await(store().pinnedBy("best"))).containsExactly(id);
   }
 
   @Test

@@ -19,7 +19,9 @@ final class MemoryArchive implements CheckpointArchive {
   boolean refusesLists;
   boolean listsTwice;
   boolean refusesPins;
+  boolean hidesMissingObjects;
   int pinReads;
+  int throttledPinReads;
 
   /** If true, deletions fail before the manifest is deleted. */
   boolean keepsManifests;
@@ -77,7 +79,7 @@ final class MemoryArchive implements CheckpointArchive {
     call();
     byte[] bytes = objects.get(name);
     if (bytes == null) {
-      throw new FileNotFoundException(name);
+      throw hidesMissingObjects ? new IOException("404") : new FileNotFoundException(name);
     }
     return bytes;
   }
@@ -161,6 +163,9 @@ final class MemoryArchive implements CheckpointArchive {
   public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
     if (isPin(shard)) {
       pinReads++;
+      if (throttledPinReads-- > 0) {
+        throw new IllegalStateException("503 Slow Down");
+      }
       out.write(object(name(id, shard)));
       return;
     }

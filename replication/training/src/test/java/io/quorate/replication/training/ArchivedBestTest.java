@@ -32,7 +32,7 @@ class ArchivedBestTest {
             fleet.master(steps).keepBest(model -> Math.abs(model.step() - bestStep)).open()) {
       long best = fleet.await(master.best()).orElseThrow().step();
       fleet.await(store.whenArchived());
-      assertThat(fleet.await(store.pinnedBy("best of job"))).hasSize(1);
+      assertThat(fleet.await(store.archivedPinsOf("best of job"))).hasSize(1);
       return best;
     }
   }
@@ -52,7 +52,21 @@ class ArchivedBestTest {
     }
   }
 
+  @Test
+  void a_slow_search_for_pins_lets_no_new_checkpoint_go_unvalidated() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = new Fleet(1, Fleet.job(2).withLimits(limits), 10, 0)) {
+      fleet.computing = _ -> Duration.ofMillis(100);
+      train(fleet, 20, 6);
+      bucket.beforePinRead = () -> fleet.sim.takeTime(Duration.ofSeconds(1));
+
+      assertThat(train(fleet, 40, 24)).isEqualTo(24);
+    }
+  }
+
   private static final class Bucket implements CheckpointArchive {
+    private Runnable beforePinRead = () -> {};
     private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
     private final Map<String, byte[]> shards = new TreeMap<>();
 
@@ -81,6 +95,9 @@ class ArchivedBestTest {
 
     @Override
     public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
+      if (shard.name().startsWith("quorate-pin-")) {
+        beforePinRead.run();
+      }
       out.write(found(shards.get(id + "/" + shard.name())));
     }
 

@@ -194,6 +194,11 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   }
 
   @Override
+  public CompletableFuture<List<CheckpointId>> archivedPinsOf(String holder) {
+    return store.archivedPinsOf(holder);
+  }
+
+  @Override
   public CompletableFuture<Void> whenArchived() {
     return store.whenArchived();
   }

@@ -43,6 +43,9 @@ final class BestCheckpointSelector {
   /** Completes when all validations so far have ended. */
   private CompletableFuture<Void> idle = CompletableFuture.completedFuture(null);
 
+  /** Completes when the pins in the archive await their validation. New checkpoints go first. */
+  private CompletableFuture<Void> archived = done();
+
   /** The newest checkpoint whose validation has not begun; it is pinned. */
   private Optional<CheckpointInfo> waiting = Optional.empty();
 
@@ -70,32 +73,44 @@ final class BestCheckpointSelector {
   void resume() {
     then(() ->
         store
-            .pinnedBy(holder)
-            .thenCompose(this::fetchAll)
-            .thenCompose(fetched -> store.list())
+            .list()
             .thenComposeAsync(this::validateAll, scope)
             .thenCompose(all -> pinFirst(ranked(all)).thenCompose(done -> unpinLosers(all))));
+    archived =
+        idle.thenCompose(_ -> store.archivedPinsOf(holder))
+            .exceptionally(problem -> {
+              log.warn("pins in the archive not read reason={}", FailureInspector.reason(problem));
+              return List.of();
+            })
+            .thenComposeAsync(
+                pinned -> FutureCombinators.all(pinned.stream().map(this::recover).toList()),
+                scope);
   }
 
-  /** Pins each copy at once: on a new machine, only the archive has these checkpoints and pins. */
-  private CompletableFuture<Void> fetchAll(List<CheckpointId> pinned) {
+  /** Pins the copy at once: on a new machine, only the archive has this checkpoint and its pin. */
+  private CompletableFuture<Void> recover(CheckpointId id) {
+    if (best.filter(info -> info.id().equals(id)).isPresent()) {
+      return done();
+    }
     return store
-        .list()
-        .thenCompose(here ->
-            FutureCombinators.all(
-                pinned.stream()
-                    .filter(id -> here.stream().noneMatch(info -> info.id().equals(id)))
-                    .map(id ->
-                        store
-                            .fetch(id)
-                            .thenCompose(this::pin)
-                            .handleAsync(
-                                (done, problem) -> {
-                                  report(problem);
-                                  return done;
-                                },
-                                scope))
-                    .toList()));
+        .fetch(id)
+        .thenCompose(
+            info -> pin(info).thenRunAsync(() -> then(() -> compareRecovered(info)), scope))
+        .handleAsync(
+            (done, problem) -> {
+              report(problem);
+              return done;
+            },
+            scope);
+  }
+
+  private CompletableFuture<Void> compareRecovered(CheckpointInfo info) {
+    if (run.isOtherRun(info)) {
+      return unpin(info);
+    }
+    return lossOf(info)
+        .thenComposeAsync(
+            loss -> loss.isNaN() ? done() : keepBetter(new Candidate(info, loss)), scope);
   }
 
   private CompletableFuture<List<Candidate>> validateAll(List<CheckpointInfo> all) {
@@ -194,24 +209,18 @@ final class BestCheckpointSelector {
     then(() -> {
       CheckpointInfo next = waiting.orElseThrow();
       waiting = Optional.empty();
-      return validate(next)
-          .thenCompose(loser -> loser.map(this::unpin).orElseGet(BestCheckpointSelector::done));
+      return lossOf(next).thenComposeAsync(loss -> keepBetter(new Candidate(next, loss)), scope);
     });
   }
 
-  /** Compares {@code info} with the best checkpoint, and returns the worse of the two. */
-  private CompletableFuture<Optional<CheckpointInfo>> validate(CheckpointInfo info) {
-    return lossOf(info)
-        .thenApplyAsync(
-            loss -> {
-              if (!(loss < bestLoss)) {
-                return Optional.of(info);
-              }
-              Optional<CheckpointInfo> former = best;
-              adopt(new Candidate(info, loss));
-              return former;
-            },
-            scope);
+  /** Compares {@code candidate} with the best checkpoint, and unpins the worse of the two. */
+  private CompletableFuture<Void> keepBetter(Candidate candidate) {
+    if (!(candidate.loss() < bestLoss)) {
+      return unpin(candidate.info());
+    }
+    Optional<CheckpointInfo> former = best;
+    adopt(candidate);
+    return former.map(this::unpin).orElseGet(BestCheckpointSelector::done);
   }
 
   /** The loss of a checkpoint; NaN only if its validation fails. */
@@ -255,12 +264,14 @@ final class BestCheckpointSelector {
 
   /** The best checkpoint after the validations that are due; fails if none has succeeded. */
   CompletableFuture<Optional<CheckpointInfo>> best() {
-    return idle.thenApply(done -> {
-      if (best.isEmpty() && failure != null) {
-        throw new TrainingException(
-            "no checkpoint could be validated: " + FailureInspector.text(failure), failure);
-      }
-      return best;
-    });
+    return archived
+        .thenCompose(_ -> idle)
+        .thenApply(done -> {
+          if (best.isEmpty() && failure != null) {
+            throw new TrainingException(
+                "no checkpoint could be validated: " + FailureInspector.text(failure), failure);
+          }
+          return best;
+        });
   }
 }

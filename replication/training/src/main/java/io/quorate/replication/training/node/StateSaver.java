@@ -160,7 +160,7 @@ final class StateSaver {
         !keepsData
             || checkpoint.step() == 0
             || StateShardCodec.has(checkpoint, StateShardCodec.SKIPS);
-    learnTensors(itsData);
+    learnTensors(keepsData ? itsData : "");
     data = itsData;
     return state;
   }
