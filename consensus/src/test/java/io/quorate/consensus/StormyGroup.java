@@ -7,12 +7,12 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.sim.DiskOptions;
 import io.quorate.core.sim.NetworkOptions;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,11 +28,9 @@ import java.util.random.RandomGenerator;
  *
  * @param <S> what runs on each node
  */
-public final class StormyGroup<S> implements AutoCloseable {
-  private final Simulation simulation;
+public final class StormyGroup<S> extends SimCluster<S> {
   private final RandomGenerator random;
   private final Function<S, RaftNode<?, ?, ?>> raftOf;
-  private final List<SimNode<S>> nodes = new ArrayList<>();
   private final Map<Long, String> leaders = new HashMap<>();
 
   /** Kept, since who calls back swallows what is thrown at it. */
@@ -42,15 +40,18 @@ public final class StormyGroup<S> implements AutoCloseable {
 
   /** A group without nodes; some seeds have slow disks, some a bad network. */
   public StormyGroup(long seed, Function<S, RaftNode<?, ?, ?>> raftOf) {
+    super(simulationOf(seed));
     this.raftOf = raftOf;
+    random = simulation.random("campaign");
+  }
+
+  private static Simulation simulationOf(long seed) {
     DiskOptions disk = DiskOptions.defaults().withSlowSync(seed % 3 == 0 ? 0.05 : 0.001);
     NetworkOptions network = NetworkOptions.lan();
     if (seed % 4 == 0) {
       network = network.withLoss(0.02).withCorruption(0.0005);
     }
-    simulation =
-        Simulation.of(SimulationOptions.seeded(seed).withDisk(disk).withNetwork(network));
-    random = simulation.random("campaign");
+    return Simulation.of(SimulationOptions.seeded(seed).withDisk(disk).withNetwork(network));
   }
 
   public Simulation simulation() {
@@ -74,16 +75,7 @@ public final class StormyGroup<S> implements AutoCloseable {
 
   /** Adds a node, whose clock does not run as fast as others. */
   public void add(NodeId id, Function<Environment, S> open) {
-    SimNode<S> node = simulation.node(id, open::apply);
-    node.clock().driftPpm(random.nextInt(60_000) - 30_000);
-    nodes.add(node);
-  }
-
-  /** Tells a node's transport where the others are. */
-  public static void connect(Environment environment, Collection<NodeId> ids) {
-    ids.stream()
-        .filter(id -> !id.equals(environment.self()))
-        .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
+    start(id, open).clock().driftPpm(random.nextInt(60_000) - 30_000);
   }
 
   /** No term has two leaders. */
@@ -203,10 +195,5 @@ public final class StormyGroup<S> implements AutoCloseable {
     if (!violations.isEmpty()) {
       throw new AssertionError(violations.get(0));
     }
-  }
-
-  @Override
-  public void close() {
-    simulation.close();
   }
 }

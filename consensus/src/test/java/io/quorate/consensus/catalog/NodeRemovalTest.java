@@ -17,48 +17,36 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Removes nodes from a coordination whose catalog entries and receipts the test writes. */
-class NodeRemovalTest {
+class NodeRemovalTest extends SimCluster<Coordination> {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final ComponentId USERS = new ComponentId("quorum", "users");
 
-  private final Simulation simulation =
-      Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
-  private final List<NodeId> ids = IntStream.range(0, 5).mapToObj(i -> NodeId.of("n" + i)).toList();
-  private final List<SimNode<Coordination>> nodes = new ArrayList<>();
+  private final List<NodeId> ids = numbered(0, 5);
   private Coordination shared;
   private CatalogStore catalog;
 
-  @AfterEach
-  void close() {
-    simulation.close();
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
+  NodeRemovalTest() {
+    super(Simulation.of(SimulationOptions.seeded(1).withBuggify(false)), LIMIT);
   }
 
   private void start(int count) {
     List<NodeId> initialMembers = ids.subList(0, count);
-    for (NodeId id : initialMembers) {
-      nodes.add(simulation.node(id, own -> Coordination.open(Raft.open(own), initialMembers)));
-    }
+    startAll(initialMembers, own -> Coordination.open(Raft.open(own), initialMembers));
     shared = nodes.get(0).service();
     catalog = new CatalogStore(shared.all());
     await(shared.nodes().add(ids.get(0), LIMIT));

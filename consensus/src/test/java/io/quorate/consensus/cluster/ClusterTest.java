@@ -19,36 +19,31 @@ import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the entry point on simulated nodes, which all have the same settings. */
-class ClusterTest {
+class ClusterTest extends SimCluster<ClusterTest.Service> {
   private static final String INITIAL_MEMBERS = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3";
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
-  private final Simulation simulation = Simulation.seeded(7);
-  private final Map<String, SimNode<Service>> nodes = new TreeMap<>();
   private ClusterOptions options = ClusterOptions.of("n1", INITIAL_MEMBERS);
 
-  private record Service(
+  record Service(
       Cluster cluster, ConsistentStore<String, Long> prices, ShardedStore<String, Long> accounts) {}
 
-  @AfterEach
-  void close() {
-    simulation.close();
+  ClusterTest() {
+    super(Simulation.seeded(7), MINUTE.multipliedBy(5));
   }
 
   private Service boot(Environment environment) {
@@ -61,18 +56,12 @@ class ClusterTest {
   }
 
   private void start(String... names) {
-    for (String name : names) {
-      nodes.put(name, simulation.node(NodeId.of(name), this::boot));
-    }
+    startAll(ids(names), this::boot);
     simulation.run(Duration.ofMillis(1));
   }
 
   private Service on(String name) {
-    return nodes.get(name).service();
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, MINUTE.multipliedBy(5));
+    return service(name);
   }
 
   private void startAndWrite() {
@@ -124,12 +113,12 @@ class ClusterTest {
   void five_nodes_survive_two_failures_and_a_dead_founder_is_replaced_everywhere() {
     startAndWrite();
     add("n4", "n5");
-    nodes.get("n1").kill();
-    nodes.get("n2").kill();
+    node("n1").kill();
+    node("n2").kill();
     simulation.run(Duration.ofSeconds(5));
     assertServes("n4");
 
-    nodes.get("n2").restart();
+    node("n2").restart();
     start("n6");
     await(on("n5").cluster().nodes().replace(NodeId.of("n1"), NodeId.of("n6"), MINUTE));
 
@@ -143,13 +132,13 @@ class ClusterTest {
   @Test
   void founders_with_new_disks_do_not_form_a_second_cluster() {
     startAndWrite();
-    nodes.values().forEach(SimNode::kill);
+    names().forEach(name -> node(name).kill());
     for (String name : List.of("n2", "n3")) {
-      nodes.get(name).wipe();
-      nodes.get(name).restart();
+      node(name).wipe();
+      node(name).restart();
     }
     simulation.run(MINUTE);
-    nodes.get("n1").restart();
+    node("n1").restart();
     simulation.run(MINUTE);
 
     assertThat(on("n2").cluster().coordination().node().status().leader()).isEmpty();
@@ -161,9 +150,9 @@ class ClusterTest {
     startAndWrite();
     on("n1").cluster().topics().close();
     for (String name : List.of("n2", "n3")) {
-      nodes.get(name).kill();
-      nodes.get(name).wipe();
-      nodes.get(name).restart();
+      node(name).kill();
+      node(name).wipe();
+      node(name).restart();
       simulation.run(MINUTE);
     }
 
@@ -176,7 +165,7 @@ class ClusterTest {
     startAndWrite();
     assertThat(resumesAfter(Duration.ofSeconds(10))).isFalse();
 
-    nodes.keySet().forEach(name -> simulation.network().zone(name, NodeId.of(name)));
+    names().forEach(name -> simulation.network().zone(name, NodeId.of(name)));
     Duration trip = Duration.ofMillis(400);
     simulation.network().roundTrip("n1", "n2", trip).roundTrip("n1", "n3", trip);
     simulation.network().roundTrip("n2", "n3", trip);
@@ -186,7 +175,7 @@ class ClusterTest {
   }
 
   private boolean resumesAfter(Duration pause) {
-    Admin admin = Admin.of(nodes.get("n1").environment());
+    Admin admin = Admin.of(node("n1").environment());
     Report store = Report.of("kind", "sharded").with("name", "accounts");
     Report paused = await(admin.ask(NodeId.of("n1"), "pause", store, MINUTE));
     simulation.run(pause);
@@ -222,8 +211,8 @@ class ClusterTest {
   void a_single_founder_waits_for_silent_addresses_of_its_peers() {
     options = ClusterOptions.of("n1", "n1=127.0.0.1:1");
     start("n2");
-    options = options.withEnvironment(its -> its.withPeers(nodes.get("n2").address()));
-    nodes.put("n1", simulation.node(NodeId.of("n1"), this::boot));
+    options = options.withEnvironment(its -> its.withPeers(node("n2").address()));
+    start(NodeId.of("n1"), this::boot);
     simulation.network().isolate(NodeId.of("n2"));
     simulation.run(MINUTE);
     assertThat(on("n1").cluster().coordination().node().status().lastIndex()).isZero();
@@ -253,14 +242,14 @@ class ClusterTest {
   @Test
   void a_founder_with_a_new_disk_receives_the_data() {
     startAndWrite();
-    nodes.get("n2").kill();
-    nodes.get("n2").wipe();
-    nodes.get("n2").restart();
+    node("n2").kill();
+    node("n2").wipe();
+    node("n2").restart();
     simulation.run(Duration.ofMillis(1));
 
     await(on("n2").cluster().ready());
     simulation.run(Duration.ofSeconds(10));
-    nodes.get("n1").kill();
+    node("n1").kill();
     simulation.run(Duration.ofSeconds(5));
     assertServes("n2");
   }
@@ -268,8 +257,8 @@ class ClusterTest {
   @Test
   void a_distant_voter_with_a_new_disk_votes_again_while_writes_continue() {
     startAndWrite();
-    nodes.get("n2").kill();
-    nodes.get("n2").wipe();
+    node("n2").kill();
+    node("n2").wipe();
     simulation
         .network()
         .zone("far", NodeId.of("n2"))
@@ -277,11 +266,11 @@ class ClusterTest {
     simulation.network().roundTrip("far", "near", Duration.ofMillis(200));
     ConsistentStore<String, Long> busy = on("n1").cluster().store("busy", Codec.STRING, Codec.LONG);
     simulation.every(Duration.ofMillis(50), () -> busy.put("time", simulation.nowNanos()));
-    nodes.get("n2").restart();
+    node("n2").restart();
     simulation.run(Duration.ofMillis(1));
 
     simulation.await(on("n2").cluster().ready(), Duration.ofSeconds(30));
-    nodes.get("n3").kill();
+    node("n3").kill();
     simulation.run(Duration.ofSeconds(5));
     assertThat(await(busy.put("last", 1L))).isPositive();
   }
@@ -304,12 +293,12 @@ class ClusterTest {
     options = options.withRemovalAfter(MINUTE.multipliedBy(2));
     startAndWrite();
     add("n4");
-    nodes.get("n2").kill();
+    node("n2").kill();
     simulation.run(MINUTE);
     assertThat(await(on("n1").cluster().nodes().current())).hasSize(4);
 
     simulation.run(MINUTE.multipliedBy(3));
-    nodes.get("n3").kill();
+    node("n3").kill();
     simulation.run(MINUTE.multipliedBy(4));
 
     assertThat(on("n1").accounts().members().stream().map(NodeId::value))
@@ -326,8 +315,8 @@ class ClusterTest {
     add("n4");
     simulation.run(MINUTE);
 
-    nodes.get("n1").kill();
-    nodes.get("n2").kill();
+    node("n1").kill();
+    node("n2").kill();
     simulation.run(Duration.ofSeconds(5));
 
     assertServes("n3");
@@ -339,7 +328,7 @@ class ClusterTest {
     String leader = on("n1").cluster().topics().node().status().leader().orElseThrow().value();
     assertThat(scrape(leader)).contains("raft_silent_members{group=\"quorate-topics\"} 0");
 
-    nodes.get(leader.equals("n1") ? "n2" : "n1").kill();
+    node(leader.equals("n1") ? "n2" : "n1").kill();
     await(on(leader).cluster().topics().publish("orders", Message.of("one")));
 
     assertThat(scrape(leader))
@@ -353,7 +342,7 @@ class ClusterTest {
     for (int reading = 0; reading < 2; reading++) {
       simulation.run(Duration.ofSeconds(15));
       text.setLength(0);
-      ((MetricsRegistry) nodes.get(node).environment().metrics()).writePrometheus(text);
+      ((MetricsRegistry) node(node).environment().metrics()).writePrometheus(text);
     }
     return text.toString();
   }
@@ -361,11 +350,11 @@ class ClusterTest {
   @Test
   void pages_show_readiness_and_reports_without_a_quorum() {
     startAndWrite();
-    Admin admin = Admin.of(nodes.get("n1").environment());
+    Admin admin = Admin.of(node("n1").environment());
     assertThat(await(admin.page("/ready")).status()).isEqualTo(200);
 
-    nodes.get("n2").kill();
-    nodes.get("n3").kill();
+    node("n2").kill();
+    node("n3").kill();
     on("n1").prices().put("cup", 1L);
     simulation.run(Duration.ofSeconds(10));
 

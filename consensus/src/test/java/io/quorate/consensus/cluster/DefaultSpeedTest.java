@@ -15,7 +15,7 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.sim.DiskOptions;
 import io.quorate.core.sim.NetworkOptions;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
@@ -27,7 +27,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -194,8 +193,7 @@ class DefaultSpeedTest {
 
   private <T> List<T> start(int count, Duration roundTrip, Function<Cluster, T> open) {
     List<NodeId> ids = IntStream.range(0, count).mapToObj(i -> NodeId.of("n" + i)).toList();
-    String initialMembers =
-        ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
+    String initialMembers = SimCluster.addresses(ids);
     for (NodeId id : ids) {
       sim.network().zone(id.value(), id);
       ids.subList(0, ids.indexOf(id))

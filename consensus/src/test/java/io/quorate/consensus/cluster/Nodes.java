@@ -8,6 +8,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -16,16 +17,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Simulated nodes of one cluster, by name. */
-final class Nodes implements AutoCloseable {
+final class Nodes extends SimCluster<Cluster> {
   static final Duration LONG = Duration.ofMinutes(5);
 
-  final Simulation simulation;
   ClusterOptions options;
 
   /** Opens the components of each node that starts from now on. */
@@ -37,36 +35,28 @@ final class Nodes implements AutoCloseable {
   /** The nodes that node a names as its peers from its next start on. */
   List<String> peers = List.of();
 
-  private final Map<String, SimNode<Cluster>> nodes = new TreeMap<>();
   private final Map<NodeId, ShardedStore<String, byte[]>> files = new TreeMap<>();
 
   Nodes(long seed, String... initialMembers) {
-    this.simulation = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false));
-    this.options =
-        ClusterOptions.of(
-            initialMembers[0],
-            Stream.of(initialMembers)
-                .map(name -> name + "=" + SimNode.addressOf(NodeId.of(name)))
-                .collect(Collectors.joining(",")));
+    super(Simulation.of(SimulationOptions.seeded(seed).withBuggify(false)), LONG.multipliedBy(2));
+    this.options = ClusterOptions.of(initialMembers[0], addresses(ids(initialMembers)));
   }
 
   void start(String... names) {
     for (String name : names) {
-      if (nodes.containsKey(name)) {
+      if (names().contains(name)) {
         node(name).restart();
       } else {
-        nodes.put(
-            name,
-            simulation.node(
-                NodeId.of(name),
-                environment -> {
-                  preparation.accept(environment);
-                  Cluster cluster = Cluster.open(environment, withPeers(name));
-                  application.accept(cluster);
-                  return cluster;
-                }));
+        start(NodeId.of(name), this::open);
       }
     }
+  }
+
+  private Cluster open(Environment environment) {
+    preparation.accept(environment);
+    Cluster cluster = Cluster.open(environment, withPeers(environment.self().value()));
+    application.accept(cluster);
+    return cluster;
   }
 
   private ClusterOptions withPeers(String name) {
@@ -93,12 +83,8 @@ final class Nodes implements AutoCloseable {
     Stream.of(names).forEach(name -> simulation.network().zone(zone, NodeId.of(name)));
   }
 
-  SimNode<Cluster> node(String name) {
-    return nodes.get(name);
-  }
-
   Cluster on(String name) {
-    return node(name).service();
+    return service(name);
   }
 
   ConsistentStore<String, Long> prices(String name) {
@@ -149,20 +135,7 @@ final class Nodes implements AutoCloseable {
     return await(Admin.of(node(name).environment()).page(path));
   }
 
-  <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LONG.multipliedBy(2));
-  }
-
-  boolean succeeds(CompletableFuture<?> future) {
-    return await(future.handle((value, failure) -> failure == null));
-  }
-
   void pass(int seconds) {
     simulation.run(Duration.ofSeconds(seconds));
-  }
-
-  @Override
-  public void close() {
-    simulation.close();
   }
 }

@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -91,7 +92,7 @@ final class CoordinationCampaign implements AutoCloseable {
   private static void connect(Environment environment) {
     List<NodeId> all = new ArrayList<>(MEMBERS);
     all.addAll(GUESTS);
-    StormyGroup.connect(environment, all);
+    SimCluster.connect(environment, all);
   }
 
   /** Runs the seed; a failure names it. Returns the number of actions. */

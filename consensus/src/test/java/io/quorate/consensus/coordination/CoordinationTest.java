@@ -16,10 +16,10 @@ import io.quorate.consensus.store.SharedSemaphore;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.AgreedValue;
-import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.ByteArrayInputStream;
@@ -29,43 +29,32 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-class CoordinationTest {
-  private static final List<NodeId> MEMBERS =
-      List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class CoordinationTest extends SimCluster<Coordination> {
+  private static final List<NodeId> MEMBERS = ids("a", "b", "c");
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
-  private final Simulation simulation = Simulation.seeded(8);
-  private final List<SimNode<Coordination>> members = new ArrayList<>();
+  private final List<SimNode<Coordination>> members = nodes;
   private final Coordination guest;
 
   CoordinationTest() {
-    for (NodeId id : MEMBERS) {
-      members.add(
-          simulation.node(
-              id,
-              environment -> {
-                connect(environment);
-                return Coordination.open(Raft.open(environment), MEMBERS);
-              }));
-    }
+    super(Simulation.seeded(8), LIMIT);
+    startAll(
+        MEMBERS,
+        environment -> {
+          connect(environment, MEMBERS);
+          return Coordination.open(Raft.open(environment), MEMBERS);
+        });
     guest =
         simulation
             .node(
                 NodeId.of("g"),
                 environment -> {
-                  connect(environment);
+                  connect(environment, MEMBERS);
                   return Coordination.remote(environment, MEMBERS);
                 })
             .service();
-  }
-
-  private static void connect(Environment environment) {
-    MEMBERS.stream()
-        .filter(id -> !id.equals(environment.self()))
-        .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
   }
 
   /** Starts another process, which closes its environment alone when it stops. */
@@ -73,18 +62,9 @@ class CoordinationTest {
     return simulation.node(
         NodeId.of(id),
         environment -> {
-          connect(environment);
+          connect(environment, MEMBERS);
           return List.of(Coordination.remote(environment, MEMBERS));
         });
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
   }
 
   @Test
@@ -204,7 +184,7 @@ class CoordinationTest {
           simulation.node(
               NodeId.of("at-" + member),
               environment -> {
-                connect(environment);
+                connect(environment, MEMBERS);
                 return Coordination.remote(environment, List.of(member));
               });
       CompletableFuture<Optional<Kept>> large =

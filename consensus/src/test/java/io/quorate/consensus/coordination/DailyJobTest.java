@@ -8,6 +8,7 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.ByteArrayInputStream;
@@ -20,19 +21,15 @@ import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
-class DailyJobTest {
-  private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class DailyJobTest extends SimCluster<Coordination> {
+  private static final List<NodeId> IDS = ids("a", "b", "c");
   private static final ZoneId BERLIN = ZoneId.of("Europe/Berlin");
-
-  private final Simulation simulation = Simulation.seeded(9);
-  private final List<SimNode<Coordination>> nodes = new ArrayList<>();
 
   /** The completed runs, in Berlin time. */
   private final List<String> runs = new ArrayList<>();
@@ -47,18 +44,12 @@ class DailyJobTest {
   private boolean started;
 
   DailyJobTest() {
-    for (NodeId id : IDS) {
-      nodes.add(simulation.node(id, this::open));
-    }
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
+    super(Simulation.seeded(9));
+    startAll(IDS, this::open);
   }
 
   private Coordination open(Environment environment) {
-    connect(environment);
+    connect(environment, IDS);
     Coordination shared = Coordination.open(Raft.open(environment), IDS);
     if (started) {
       join(shared);
@@ -105,12 +96,6 @@ class DailyJobTest {
     setClocks(berlinTime);
     nodes.forEach(SimNode::restart);
     simulation.run(Duration.ofMinutes(10));
-  }
-
-  private static void connect(Environment environment) {
-    IDS.stream()
-        .filter(id -> !id.equals(environment.self()))
-        .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
   }
 
   @Test

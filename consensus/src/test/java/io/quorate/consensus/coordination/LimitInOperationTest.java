@@ -9,7 +9,7 @@ import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.nio.charset.StandardCharsets;
@@ -18,36 +18,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Limits under steady use, with changing numbers, and beside the former stored format. */
-class LimitInOperationTest {
-  private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class LimitInOperationTest extends SimCluster<Coordination> {
+  private static final List<NodeId> IDS = ids("a", "b", "c");
   private static final Duration SECOND = Duration.ofSeconds(1);
   private static final Duration DAY = Duration.ofDays(1);
 
-  private final Simulation simulation =
-      Simulation.of(SimulationOptions.seeded(5).withBuggify(false));
-  private final List<SimNode<Coordination>> nodes = new ArrayList<>();
-
   LimitInOperationTest() {
-    for (NodeId id : IDS) {
-      nodes.add(simulation.node(id, environment -> Coordination.open(Raft.open(environment), IDS)));
-    }
+    super(Simulation.of(SimulationOptions.seeded(5).withBuggify(false)), Duration.ofMinutes(1));
+    startAll(IDS, environment -> Coordination.open(Raft.open(environment), IDS));
     nodes.forEach(node -> await(node.service().ready()));
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, Duration.ofMinutes(1));
   }
 
   private SharedLimit limit(int node, long permits, Duration period) {

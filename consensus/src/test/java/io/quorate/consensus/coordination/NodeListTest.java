@@ -16,6 +16,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.ByteArrayInputStream;
@@ -28,20 +29,17 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("slow")
-class NodeListTest {
+class NodeListTest extends SimCluster<NodeListTest.Service> {
   private static final Duration LIMIT = Duration.ofMinutes(3);
 
   /** The components of one process: two Raft groups, and two that tests control. */
-  private record Service(Coordination shared, ConsistentStore<String, String> events) {}
+  record Service(Coordination shared, ConsistentStore<String, String> events) {}
 
-  private final Simulation simulation = Simulation.seeded(3);
-  private final List<NodeId> ids = IntStream.range(0, 6).mapToObj(i -> NodeId.of("n" + i)).toList();
-  private final List<SimNode<Service>> nodes = new ArrayList<>();
+  private final List<NodeId> ids = numbered(0, 6);
 
   /** The nodes of the last component, as each call sets them. */
   private final List<SortedSet<NodeId>> calls = new ArrayList<>();
@@ -51,6 +49,10 @@ class NodeListTest {
   private NodeList.Component firstComponent = now -> CompletableFuture.completedFuture(null);
   private boolean followsEvents = true;
   private int initialMembers = 3;
+
+  NodeListTest() {
+    super(Simulation.seeded(3), LIMIT);
+  }
 
   private Service open(Environment environment) {
     List<NodeId> first = ids.subList(0, initialMembers);
@@ -76,7 +78,7 @@ class NodeListTest {
 
   private void start(int count) {
     for (int i = nodes.size(); i < count; i++) {
-      nodes.add(simulation.node(ids.get(i), this::open));
+      start(ids.get(i), this::open);
     }
   }
 
@@ -93,15 +95,6 @@ class NodeListTest {
         .filter(i -> nodes.get(i).service().shared().node().status().role() == Role.LEADER)
         .findFirst()
         .orElseThrow();
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
   }
 
   @Test

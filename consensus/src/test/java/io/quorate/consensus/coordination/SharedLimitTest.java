@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.NetworkOptions;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -14,50 +15,26 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-class SharedLimitTest {
-  private static final List<NodeId> MEMBERS =
-      List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class SharedLimitTest extends SimCluster<Coordination> {
+  private static final List<NodeId> MEMBERS = ids("a", "b", "c");
   private static final List<NodeId> GUESTS = List.of(NodeId.of("d"), NodeId.of("e"));
   private static final Duration SECOND = Duration.ofSeconds(1);
 
-  private final Simulation simulation = Simulation.seeded(12);
-  private final List<SimNode<Coordination>> nodes = new ArrayList<>();
-
   SharedLimitTest() {
-    for (NodeId id : MEMBERS) {
-      nodes.add(
-          simulation.node(
-              id,
-              environment -> {
-                connect(environment);
-                return Coordination.open(Raft.open(environment), MEMBERS);
-              }));
-    }
-    for (NodeId id : GUESTS) {
-      nodes.add(
-          simulation.node(
-              id,
-              environment -> {
-                connect(environment);
-                return Coordination.remote(environment, MEMBERS);
-              }));
-    }
+    super(Simulation.seeded(12));
+    startAll(MEMBERS, SharedLimitTest::boot);
+    startAll(GUESTS, SharedLimitTest::boot);
     simulation.run(SECOND);
   }
 
-  private static void connect(Environment environment) {
-    MEMBERS.stream()
-        .filter(id -> !id.equals(environment.self()))
-        .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
+  private static Coordination boot(Environment environment) {
+    connect(environment, MEMBERS);
+    return MEMBERS.contains(environment.self())
+        ? Coordination.open(Raft.open(environment), MEMBERS)
+        : Coordination.remote(environment, MEMBERS);
   }
 
   private List<SharedLimit> open(long permits, Duration period) {

@@ -11,35 +11,26 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class DistributedLockTest {
-  private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class DistributedLockTest extends SimCluster<ConsistentStore<String, String>> {
+  private static final List<NodeId> IDS = ids("a", "b", "c");
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
-  private final Simulation simulation = Simulation.seeded(7);
-  private final List<SimNode<ConsistentStore<String, String>>> nodes = new ArrayList<>();
-
   DistributedLockTest() {
-    IDS.forEach(id -> nodes.add(simulation.node(id, DistributedLockTest::open)));
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
+    super(Simulation.seeded(7), LIMIT);
+    startAll(IDS, DistributedLockTest::open);
   }
 
   @Test
@@ -323,9 +314,7 @@ class DistributedLockTest {
   }
 
   private static ConsistentStore<String, String> open(Environment environment) {
-    IDS.stream()
-        .filter(id -> !id.equals(environment.self()))
-        .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
+    connect(environment, IDS);
     return ConsistentStore.open(Raft.open(environment), "locks", IDS, Codec.STRING, Codec.STRING);
   }
 }

@@ -7,6 +7,7 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -14,30 +15,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-class LeaderElectionTest {
-  private static final List<NodeId> IDS =
-      List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class LeaderElectionTest extends SimCluster<LeaderElectionTest.Service> {
+  private static final List<NodeId> IDS = ids("a", "b", "c");
   private static final Duration LIMIT = Duration.ofSeconds(20);
   private static final Duration TTL = Duration.ofSeconds(2);
 
-  private record Service(
+  record Service(
       Environment environment,
       LeaderElection election,
       ConsistentStore<String, String> store) {}
 
-  private final Simulation simulation = Simulation.seeded(5);
-  private final List<SimNode<Service>> nodes = new ArrayList<>();
-
   LeaderElectionTest() {
-    IDS.forEach(id -> nodes.add(simulation.node(id, LeaderElectionTest::open)));
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
+    super(Simulation.seeded(5), LIMIT);
+    startAll(IDS, LeaderElectionTest::open);
   }
 
   @Test
@@ -156,9 +148,7 @@ class LeaderElectionTest {
   }
 
   private static Service open(Environment environment) {
-    IDS.stream()
-        .filter(id -> !id.equals(environment.self()))
-        .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
+    connect(environment, IDS);
     Raft raft = Raft.open(environment);
     return new Service(
         environment,

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -111,9 +112,7 @@ class TermsOfOfficeTest {
   }
 
   private static LeaderElection join(Environment environment, Duration lease) {
-    IDS.stream()
-        .filter(id -> !id.equals(environment.self()))
-        .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
+    SimCluster.connect(environment, IDS);
     return LeaderElection.open(Raft.open(environment), "job", IDS, lease);
   }
 }

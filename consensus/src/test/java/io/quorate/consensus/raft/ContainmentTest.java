@@ -8,6 +8,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -182,11 +183,7 @@ class ContainmentTest {
   }
 
   private RaftNode<String, String, Moody> open(Environment environment, int size, Moody machine) {
-    for (NodeId id : IDS) {
-      if (!id.equals(environment.self())) {
-        environment.transport().setPeer(id, SimNode.addressOf(id));
-      }
-    }
+    SimCluster.connect(environment, IDS);
     return Raft.open(environment)
         .group("moody")
         .members(IDS.subList(0, size))

@@ -6,44 +6,36 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Tests directories that were restored from a copy, or moved. */
-class CopiedDirectoryTest {
+class CopiedDirectoryTest extends SimCluster<RaftNode<Long, Long, Counter>> {
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final List<String> DIRECTORIES =
       List.of("raft/log", "raft/counter", "raft-premises");
 
-  private final Simulation simulation = Simulation.seeded(12);
-  private final List<SimNode<RaftNode<Long, Long, Counter>>> nodes = new ArrayList<>();
-
   /** Changes to a node's files before its next start. */
   private final Map<NodeId, Runnable> before = new HashMap<>();
 
-  @AfterEach
-  void close() {
-    simulation.close();
+  CopiedDirectoryTest() {
+    super(Simulation.seeded(12), LIMIT);
   }
 
   private void start(int size) {
-    List<NodeId> ids = new ArrayList<>();
-    for (int i = 0; i < size; i++) {
-      ids.add(NodeId.of("n" + i));
-    }
-    ids.forEach(id -> nodes.add(simulation.node(id, environment -> open(environment, ids))));
+    List<NodeId> ids = numbered(0, size);
+    startAll(ids, environment -> open(environment, ids));
   }
 
   private RaftNode<Long, Long, Counter> open(Environment environment, List<NodeId> ids) {
@@ -52,11 +44,7 @@ class CopiedDirectoryTest {
     if (change != null) {
       change.run();
     }
-    for (NodeId id : ids) {
-      if (!id.equals(environment.self())) {
-        environment.transport().setPeer(id, SimNode.addressOf(id));
-      }
-    }
+    connect(environment, ids);
     return Raft.open(environment)
         .group("counter")
         .members(ids)
@@ -92,12 +80,11 @@ class CopiedDirectoryTest {
   }
 
   private long add(int node, long amount) {
-    return simulation.await(nodes.get(node).service().submit(amount), LIMIT);
+    return await(service(node).submit(amount));
   }
 
   private long read(int node) {
-    return simulation.await(
-        nodes.get(node).service().read(Counter::value, Read.LINEARIZABLE), LIMIT);
+    return await(service(node).read(Counter::value, Read.LINEARIZABLE));
   }
 
   @Test

@@ -3,21 +3,18 @@ package io.quorate.consensus.raft;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.IntStream;
 
 /** Simulated nodes that replicate a counter. */
-final class CounterCluster implements AutoCloseable {
+final class CounterCluster extends SimCluster<CounterCluster.Service> {
   static final Duration LIMIT = Duration.ofSeconds(30);
 
-  final Simulation simulation;
   final List<NodeId> ids;
-  final List<SimNode<Service>> nodes = new ArrayList<>();
 
   /** Raft and the counter on one node. */
   record Service(Raft raft, RaftNode<Long, Long, Counter> counter) implements AutoCloseable {
@@ -29,22 +26,17 @@ final class CounterCluster implements AutoCloseable {
   }
 
   CounterCluster(Simulation simulation, int size, RaftOptions options) {
-    this.simulation = simulation;
-    this.ids = IntStream.range(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
+    super(simulation, LIMIT);
+    this.ids = numbered(0, size);
     ids.forEach(id -> add(id, ids, options));
   }
 
   void add(NodeId id, List<NodeId> voters, RaftOptions options) {
-    nodes.add(simulation.node(id, environment -> start(environment, voters, options)));
+    start(id, environment -> open(environment, voters, options));
   }
 
-  private Service start(Environment environment, List<NodeId> voters, RaftOptions options) {
-    for (int i = 0; i < 8; i++) {
-      NodeId peer = NodeId.of("n" + i);
-      if (!peer.equals(environment.self())) {
-        environment.transport().setPeer(peer, SimNode.addressOf(peer));
-      }
-    }
+  private Service open(Environment environment, List<NodeId> voters, RaftOptions options) {
+    connect(environment, numbered(0, 8));
     Raft raft = Raft.open(environment, options);
     return new Service(
         raft,
@@ -52,7 +44,7 @@ final class CounterCluster implements AutoCloseable {
   }
 
   RaftNode<Long, Long, Counter> counter(int i) {
-    return nodes.get(i).service().counter();
+    return service(i).counter();
   }
 
   Optional<SimNode<Service>> leader() {
@@ -68,15 +60,10 @@ final class CounterCluster implements AutoCloseable {
   }
 
   long add(int node, long amount) {
-    return simulation.await(counter(node).submit(amount), LIMIT);
+    return await(counter(node).submit(amount));
   }
 
   long read(int node, Read mode) {
-    return simulation.await(counter(node).read(Counter::value, mode), LIMIT);
-  }
-
-  @Override
-  public void close() {
-    simulation.close();
+    return await(counter(node).read(Counter::value, mode));
   }
 }

@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.NetworkOptions;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -38,11 +39,7 @@ class NoLeaderTest {
 
   private static RaftNode<Long, Long, Counter> open(
       Environment environment, List<NodeId> known, List<NodeId> voters) {
-    for (NodeId id : known) {
-      if (!id.equals(environment.self())) {
-        environment.transport().setPeer(id, SimNode.addressOf(id));
-      }
-    }
+    SimCluster.connect(environment, known);
     return Raft.open(environment)
         .group("counter")
         .members(voters)

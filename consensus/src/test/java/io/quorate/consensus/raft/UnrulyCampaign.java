@@ -7,6 +7,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.Misbehaviour;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -97,7 +98,7 @@ final class UnrulyCampaign {
   }
 
   private Service open(Environment environment, RaftOptions options, int accidents) {
-    StormyGroup.connect(environment, ids);
+    SimCluster.connect(environment, ids);
     Raft raft = Raft.open(environment, options);
     RaftNode<String, String, Unruly> node =
         raft.group("unruly")

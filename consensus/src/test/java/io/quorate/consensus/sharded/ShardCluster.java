@@ -13,6 +13,7 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -25,12 +26,10 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** Simulated nodes with the store "accounts". The first three nodes keep its layout. */
-final class ShardCluster implements AutoCloseable {
+final class ShardCluster extends SimCluster<ShardedStore<String, Long>> {
   static final Duration LIMIT = Duration.ofMinutes(2);
 
-  final Simulation simulation;
   final List<NodeId> ids;
-  final List<SimNode<ShardedStore<String, Long>>> nodes;
 
   /** The store that keeps the layout, on each node. */
   final Map<NodeId, ConsistentStore<String, byte[]>> layoutStores = new TreeMap<>();
@@ -45,10 +44,10 @@ final class ShardCluster implements AutoCloseable {
 
   /** Starts {@code size} nodes, called n0, n1 and so on. */
   ShardCluster(Simulation simulation, int size, RaftOptions options) {
-    this.simulation = simulation;
+    super(simulation, LIMIT);
     this.options = options;
-    this.ids = IntStream.range(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
-    this.nodes = ids.stream().map(id -> simulation.node(id, this::open)).toList();
+    this.ids = numbered(0, size);
+    startAll(ids, this::open);
   }
 
   /** Forms the store on the first {@code members} nodes. */
@@ -73,8 +72,7 @@ final class ShardCluster implements AutoCloseable {
   /** Cuts the power of all nodes, and starts them with their data on disk or in the heap. */
   void restartAll(boolean onDisk) {
     storeOptions = new StoreOptions(onDisk);
-    nodes.forEach(SimNode::crash);
-    nodes.forEach(SimNode::restart);
+    restartAll(SimNode::crash);
     await(store(0).ready());
   }
 
@@ -114,7 +112,7 @@ final class ShardCluster implements AutoCloseable {
   }
 
   ShardedStore<String, Long> store(int node) {
-    return nodes.get(node).service();
+    return service(node);
   }
 
   /** Direct access from the first node to the shards of a store that is formed on all nodes. */
@@ -158,14 +156,5 @@ final class ShardCluster implements AutoCloseable {
             .filter(level -> level.labels().get("group").startsWith("accounts."))
             .mapToLong(MetricsRegistry.Level::value)
             .sum();
-  }
-
-  <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
-  }
-
-  @Override
-  public void close() {
-    simulation.close();
   }
 }

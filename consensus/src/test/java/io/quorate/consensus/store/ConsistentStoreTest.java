@@ -9,6 +9,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -17,24 +18,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-class ConsistentStoreTest {
-  private static final List<NodeId> IDS =
-      List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class ConsistentStoreTest extends SimCluster<ConsistentStore<String, String>> {
+  private static final List<NodeId> IDS = ids("a", "b", "c");
   private static final Duration LIMIT = Duration.ofSeconds(20);
 
-  private final Simulation simulation = Simulation.seeded(11);
-  private final List<SimNode<ConsistentStore<String, String>>> nodes = new ArrayList<>();
-
   ConsistentStoreTest() {
-    IDS.forEach(id -> nodes.add(simulation.node(id, ConsistentStoreTest::open)));
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
+    super(Simulation.seeded(11), LIMIT);
+    startAll(IDS, ConsistentStoreTest::open);
   }
 
   @Test
@@ -225,18 +217,12 @@ class ConsistentStoreTest {
   }
 
   private static ConsistentStore<String, String> open(Environment environment) {
-    IDS.stream()
-        .filter(id -> !id.equals(environment.self()))
-        .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
+    connect(environment, IDS);
     Raft raft = Raft.open(environment, RaftOptions.defaults());
     return ConsistentStore.open(raft, "store", IDS, Codec.STRING, Codec.STRING);
   }
 
   private ConsistentStore<String, String> store(int i) {
     return nodes.get(i).service();
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
   }
 }

@@ -1,39 +1,34 @@
 package io.quorate.consensus.store;
 
-import io.quorate.consensus.StormyGroup;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 /** A simulated store with the members 0 to 2, and the remote client 3. */
-final class ContendedStore implements AutoCloseable {
+final class ContendedStore extends SimCluster<ConsistentStore<String, Long>> {
   static final int CLIENT = 3;
   static final Duration LIMIT = Duration.ofSeconds(60);
 
-  private static final List<NodeId> ALL = Stream.of("a", "b", "c", "web").map(NodeId::of).toList();
+  private static final List<NodeId> ALL = ids("a", "b", "c", "web");
   private static final List<NodeId> MEMBERS = ALL.subList(0, CLIENT);
 
-  final Simulation simulation;
-  private final List<SimNode<ConsistentStore<String, Long>>> nodes = new ArrayList<>();
-
   ContendedStore(long seed) {
-    simulation = Simulation.seeded(seed);
-    ALL.forEach(id -> nodes.add(simulation.node(id, ContendedStore::open)));
+    super(Simulation.seeded(seed), LIMIT);
+    startAll(ALL, ContendedStore::open);
     nodes.forEach(node -> await(node.service().put("ready", 1L)));
   }
 
   private static ConsistentStore<String, Long> open(Environment environment) {
-    StormyGroup.connect(environment, ALL);
+    connect(environment, ALL);
     return MEMBERS.contains(environment.self())
         ? ConsistentStore.open(Raft.open(environment), "shared", MEMBERS, Codec.STRING, Codec.LONG)
         : ConsistentStore.remote(environment, "shared", MEMBERS, Codec.STRING, Codec.LONG);
@@ -44,7 +39,7 @@ final class ContendedStore implements AutoCloseable {
   }
 
   ConsistentStore<String, Long> on(int number) {
-    return nodes.get(number).service();
+    return service(number);
   }
 
   int leader() {
@@ -80,17 +75,8 @@ final class ContendedStore implements AutoCloseable {
     return simulation.network().sentBytes("members", "client") - before;
   }
 
-  <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
-  }
-
   /** Runs {@code call} so many times, one after the other. */
   static CompletableFuture<?> repeat(int times, Supplier<CompletableFuture<?>> call) {
     return times == 1 ? call.get() : call.get().thenCompose(done -> repeat(times - 1, call));
-  }
-
-  @Override
-  public void close() {
-    simulation.close();
   }
 }

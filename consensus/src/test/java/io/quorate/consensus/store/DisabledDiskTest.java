@@ -8,6 +8,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimDisk;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -16,31 +17,21 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** A leader whose disk accepts no more writes gives up its leadership, and reports the reason. */
-class DisabledDiskTest {
-  private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class DisabledDiskTest extends SimCluster<ConsistentStore<String, byte[]>> {
+  private static final List<NodeId> IDS = ids("a", "b", "c");
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
-  private final Simulation simulation = Simulation.seeded(4);
-
-  private final List<SimNode<ConsistentStore<String, byte[]>>> nodes =
-      IDS.stream().map(id -> simulation.node(id, DisabledDiskTest::open)).toList();
-
-  private static ConsistentStore<String, byte[]> open(Environment environment) {
-    for (NodeId id : IDS) {
-      if (!id.equals(environment.self())) {
-        environment.transport().setPeer(id, SimNode.addressOf(id));
-      }
-    }
-    return ConsistentStore.open(Raft.open(environment), "kv", IDS, Codec.STRING, Codec.BYTES);
+  DisabledDiskTest() {
+    super(Simulation.seeded(4), LIMIT);
+    startAll(IDS, DisabledDiskTest::open);
   }
 
-  @AfterEach
-  void close() {
-    simulation.close();
+  private static ConsistentStore<String, byte[]> open(Environment environment) {
+    connect(environment, IDS);
+    return ConsistentStore.open(Raft.open(environment), "kv", IDS, Codec.STRING, Codec.BYTES);
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.ByteArrayInputStream;
@@ -22,40 +23,27 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** While no node has room for more data, reads, deletions and locks still work. */
-class FullDisksTest {
-  private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+class FullDisksTest extends SimCluster<ConsistentStore<String, byte[]>> {
+  private static final List<NodeId> IDS = ids("a", "b", "c");
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final long MEMORY_BYTES = 4 << 20;
 
   private long memoryBytes = MEMORY_BYTES;
-  private final Simulation simulation = Simulation.seeded(4);
 
-  private final List<SimNode<ConsistentStore<String, byte[]>>> nodes =
-      IDS.stream().map(id -> simulation.node(id, this::open)).toList();
+  FullDisksTest() {
+    super(Simulation.seeded(4), LIMIT);
+    startAll(IDS, this::open);
+  }
 
   private ConsistentStore<String, byte[]> open(Environment environment) {
     MemoryBudget.limit(environment, memoryBytes);
-    for (NodeId id : IDS) {
-      if (!id.equals(environment.self())) {
-        environment.transport().setPeer(id, SimNode.addressOf(id));
-      }
-    }
+    connect(environment, IDS);
     return ConsistentStore.open(Raft.open(environment), "kv", IDS, Codec.STRING, Codec.BYTES);
-  }
-
-  @AfterEach
-  void close() {
-    simulation.close();
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
   }
 
   private Throwable failureOf(CompletableFuture<?> future) {

@@ -12,6 +12,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.NetworkOptions;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -21,52 +22,38 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Stores, locks and elections for processes outside the group. */
-class OutsideTest {
+class OutsideTest extends SimCluster<ConsistentStore<String, String>> {
   private static final List<NodeId> MEMBERS = List.of(id("a"), id("b"), id("c"));
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
-  private final Simulation simulation = Simulation.seeded(31);
-  private final List<SimNode<ConsistentStore<String, String>>> members = new ArrayList<>();
+  private final List<SimNode<ConsistentStore<String, String>>> members = nodes;
 
   private static NodeId id(String name) {
     return NodeId.of(name);
   }
 
-  @AfterEach
-  void close() {
-    simulation.close();
+  OutsideTest() {
+    super(Simulation.seeded(31), LIMIT);
   }
 
   private void startMembers() {
-    for (NodeId id : MEMBERS) {
-      members.add(
-          simulation.node(
-              id,
-              environment -> {
-                connect(environment);
-                return ConsistentStore.open(
-                    Raft.open(environment), "kv", MEMBERS, Codec.STRING, Codec.STRING);
-              }));
-    }
+    startAll(MEMBERS, environment -> open(environment, MEMBERS));
+  }
+
+  private static ConsistentStore<String, String> open(Environment environment, List<NodeId> first) {
+    connect(environment);
+    return ConsistentStore.open(Raft.open(environment), "kv", first, Codec.STRING, Codec.STRING);
   }
 
   /** Replaces the {@code i}th of the first members by a new node. */
   private void replace(int i) {
     NodeId successor = id(List.of("d", "e", "f").get(i));
-    members.add(
-        simulation.node(
-            successor,
-            environment -> {
-              connect(environment);
-              return ConsistentStore.open(
-                  Raft.open(environment), "kv", List.of(), Codec.STRING, Codec.STRING);
-            }));
+    start(successor, environment -> open(environment, List.of()));
     await(members.get(i + 1).service().node().replaceMember(MEMBERS.get(i), successor, LIMIT));
   }
 
@@ -80,15 +67,7 @@ class OutsideTest {
   }
 
   private static void connect(Environment environment) {
-    for (NodeId id : List.of(id("a"), id("b"), id("c"), id("d"), id("e"), id("f"))) {
-      if (!id.equals(environment.self())) {
-        environment.transport().setPeer(id, SimNode.addressOf(id));
-      }
-    }
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
+    connect(environment, ids("a", "b", "c", "d", "e", "f"));
   }
 
   private SimNode<ConsistentStore<String, String>> leader() {

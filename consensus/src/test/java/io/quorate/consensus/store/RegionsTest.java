@@ -13,7 +13,7 @@ import io.quorate.consensus.store.lease.LeaseHandoffWait;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.scale.Scale;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.core.storage.Storage;
@@ -27,7 +27,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,36 +34,27 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests a store with default options whose three members are far from each other. */
-class RegionsTest {
+class RegionsTest extends SimCluster<ConsistentStore<String, byte[]>> {
   private static final List<String> ZONES = List.of("us", "eu", "asia");
   private static final List<NodeId> IDS = ZONES.stream().map(NodeId::of).toList();
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
-  private final Simulation simulation =
-      Simulation.of(SimulationOptions.seeded(8).withBuggify(false));
-  private List<SimNode<ConsistentStore<String, byte[]>>> nodes;
-
-  @AfterEach
-  void close() {
-    simulation.close();
+  RegionsTest() {
+    super(Simulation.of(SimulationOptions.seeded(8).withBuggify(false)), LIMIT);
   }
 
   private void start(RaftOptions options, boolean onDisk) {
     ZONES.forEach(zone -> simulation.network().zone(zone, NodeId.of(zone)));
-    nodes =
-        IDS.stream()
-            .map(id ->
-                simulation.node(
-                    id,
-                    environment ->
-                        ConsistentStore.open(
-                            Raft.open(environment, options),
-                            "kv",
-                            IDS,
-                            Codec.STRING,
-                            Codec.BYTES,
-                            new StoreOptions(onDisk))))
-            .toList();
+    startAll(
+        IDS,
+        environment ->
+            ConsistentStore.open(
+                Raft.open(environment, options),
+                "kv",
+                IDS,
+                Codec.STRING,
+                Codec.BYTES,
+                new StoreOptions(onDisk)));
   }
 
   private void distances(int usToEu, int usToAsia, int euToAsia) {
@@ -81,10 +71,6 @@ class RegionsTest {
 
   private RaftStatus status(int node) {
     return store(node).node().status();
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
   }
 
   private double millisOf(Supplier<CompletableFuture<?>> operation) {

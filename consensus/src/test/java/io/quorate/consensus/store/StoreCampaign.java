@@ -10,6 +10,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.History;
 import io.quorate.core.sim.Register;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -137,7 +138,7 @@ final class StoreCampaign implements AutoCloseable {
   }
 
   private Service open(Environment environment, List<NodeId> initial, RaftOptions options) {
-    StormyGroup.connect(environment, ids);
+    SimCluster.connect(environment, ids);
     Raft raft = Raft.open(environment, options);
     // The data moves between heap and disk at some restarts.
     StoreOptions where =

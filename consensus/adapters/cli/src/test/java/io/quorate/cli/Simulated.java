@@ -8,6 +8,7 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.partitioning.ConsistentHashRing;
@@ -25,14 +26,11 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /** A simulated application on nodes n1, n2 and so on, and the command line beside it. */
-final class Simulated implements AutoCloseable {
+final class Simulated extends SimCluster<Simulated.Service> {
   private static final Duration LIMIT = Duration.ofHours(1);
 
-  final Simulation simulation;
-  private final List<SimNode<Service>> nodes;
   private int commands;
   private boolean maintenance;
 
@@ -48,17 +46,12 @@ final class Simulated implements AutoCloseable {
 
   /** Starts the nodes, each of which passes its cluster to {@code more}. */
   Simulated(long seed, int size, Consumer<Cluster> more) {
-    this.simulation = Simulation.seeded(seed);
-    List<NodeId> ids = IntStream.rangeClosed(1, size).mapToObj(i -> NodeId.of("n" + i)).toList();
+    super(Simulation.seeded(seed), LIMIT);
+    List<NodeId> ids = numbered(1, size);
     String initialMembers =
         ids.stream().map(id -> id + "=" + id + ":1").collect(Collectors.joining(","));
     ClusterOptions options = ClusterOptions.of("n1", initialMembers);
-    this.nodes =
-        ids.stream()
-            .map(id ->
-                simulation.node(
-                    id, environment -> maintenance ? null : boot(environment, options, more)))
-            .toList();
+    startAll(ids, environment -> maintenance ? null : boot(environment, options, more));
     simulation.run(Duration.ofMillis(1));
     await(on(1).cluster().ready());
     RingOptions ring = RingOptions.defaults().withReplicas(3);
@@ -101,10 +94,6 @@ final class Simulated implements AutoCloseable {
     return node(number).service();
   }
 
-  <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, LIMIT);
-  }
-
   void run(int seconds) {
     simulation.run(Duration.ofSeconds(seconds));
   }
@@ -138,10 +127,5 @@ final class Simulated implements AutoCloseable {
     node.restart();
     maintenance = false;
     return node.environment();
-  }
-
-  @Override
-  public void close() {
-    simulation.close();
   }
 }
