@@ -9,6 +9,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.future.FailureInspector;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -35,14 +36,13 @@ import java.util.function.IntPredicate;
 import java.util.function.ObjIntConsumer;
 import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * A simulated cluster with a registry on each node. A name such as eu-1 has a zone. The file of a
  * model begins with the word that it answers, which also selects its behaviour.
  */
-final class Replicas implements AutoCloseable {
+final class Replicas extends SimCluster<Replicas.Service> {
   static final Duration LIMIT = Duration.ofMinutes(20);
   static final String MODEL = "ranker";
   static final List<String> MEMBERS = List.of("ap-member", "eu-member", "us-member");
@@ -51,7 +51,7 @@ final class Replicas implements AutoCloseable {
   static final String PEERS = "replicas";
 
   /** A remote replica has no cluster. */
-  private record Service(
+  record Service(
       Optional<Cluster> cluster,
       ModelRegistry<Integer, String> registry,
       CompletableFuture<Void> ready) {}
@@ -88,7 +88,7 @@ final class Replicas implements AutoCloseable {
   private final Set<String> dying = new TreeSet<>();
   private int joined;
 
-  final Simulation sim;
+  final Simulation sim = simulation;
 
   /** The nodes whose loaders throw. */
   final Set<String> unable = new TreeSet<>();
@@ -98,16 +98,15 @@ final class Replicas implements AutoCloseable {
 
   final String initialMembers;
   private final RegistryOptions options;
-  private final Map<String, SimNode<Service>> nodes = new TreeMap<>();
   final RandomGenerator random;
 
   Replicas(long seed, List<String> names, RegistryOptions options) {
-    this.sim =
-        Simulation.of(SimulationOptions.seeded(seed).withBuggify(false).withMaxEvents(500_000_000));
+    super(
+        Simulation.of(SimulationOptions.seeded(seed).withBuggify(false).withMaxEvents(500_000_000)),
+        LIMIT);
     this.random = sim.random("users");
     this.options = options;
-    this.initialMembers =
-        names.stream().limit(3).map(Replicas::entry).collect(Collectors.joining(","));
+    this.initialMembers = addresses(names.stream().limit(3).map(NodeId::of).toList());
     names.forEach(this::start);
     if (names.size() > 3) {
       await(cluster(names.get(0)).ready());
@@ -124,16 +123,12 @@ final class Replicas implements AutoCloseable {
     return new Replicas(seed, List.of(names), RegistryOptions.defaults());
   }
 
-  private static String entry(String name) {
-    return name + "=" + SimNode.addressOf(NodeId.of(name));
-  }
-
   void start(String name) {
     start(
         name,
         environment -> {
           Cluster cluster =
-              Cluster.open(environment, ClusterOptions.of(entry(name), initialMembers));
+              Cluster.open(environment, ClusterOptions.of(addresses(ids(name)), initialMembers));
           var registry =
               ModelRegistry.open(cluster, files -> load(name, files), options, Replicas::isNumber);
           return new Service(Optional.of(cluster), registry, registry.ready());
@@ -148,7 +143,7 @@ final class Replicas implements AutoCloseable {
     if (name.contains("-")) {
       sim.network().zone(name.split("-")[0], NodeId.of(name));
     }
-    nodes.put(name, sim.node(NodeId.of(name), boot::apply));
+    start(NodeId.of(name), boot);
     targets.add(name);
   }
 
@@ -201,8 +196,8 @@ final class Replicas implements AutoCloseable {
 
   boolean isReady(String name) {
     return node(name).isRunning()
-        && nodes.get(name).service() != null
-        && nodes.get(name).service().ready().isDone()
+        && service(name) != null
+        && service(name).ready().isDone()
         && on(name).versionOf(MODEL, "").isPresent();
   }
 
@@ -343,27 +338,15 @@ final class Replicas implements AutoCloseable {
   }
 
   ModelRegistry<Integer, String> first() {
-    return on(
-        nodes.keySet().stream()
-            .filter(name -> !name.contains("-pod") && node(name).isRunning())
-            .findFirst()
-            .orElseThrow());
-  }
-
-  List<String> running() {
-    return nodes.keySet().stream().filter(name -> node(name).isRunning()).toList();
-  }
-
-  SimNode<?> node(String name) {
-    return nodes.get(name);
+    return on(running().stream().filter(name -> !name.contains("-pod")).findFirst().orElseThrow());
   }
 
   Cluster cluster(String name) {
-    return nodes.get(name).service().cluster().orElseThrow();
+    return service(name).cluster().orElseThrow();
   }
 
   ModelRegistry<Integer, String> on(String name) {
-    return nodes.get(name).service().registry();
+    return service(name).registry();
   }
 
   ModelStatus status(String name) {
@@ -401,23 +384,12 @@ final class Replicas implements AutoCloseable {
         });
   }
 
-  <R> R await(CompletableFuture<R> future) {
-    return sim.await(future, LIMIT);
-  }
-
   Throwable failureOf(CompletableFuture<?> future) {
     return await(future.handle((result, failure) -> FailureInspector.cause(failure)));
   }
 
   void run(int seconds) {
     sim.run(Duration.ofSeconds(seconds));
-  }
-
-  void cutOff(List<String> names) {
-    List<NodeId> inside = names.stream().map(NodeId::of).toList();
-    List<NodeId> outside = new ArrayList<>(nodes.keySet().stream().map(NodeId::of).toList());
-    outside.removeAll(inside);
-    sim.network().partition(inside, outside);
   }
 
   Admin.Page page(String name, String path) {
@@ -435,10 +407,5 @@ final class Replicas implements AutoCloseable {
   /** The files on a node's disk that have the bytes of a version. */
   List<String> shards(String name) {
     return node(name).disk().paths().stream().filter(path -> path.contains("/shard-")).toList();
-  }
-
-  @Override
-  public void close() {
-    sim.close();
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.ByteArrayOutputStream;
@@ -25,33 +26,22 @@ class CheckpointStoreTest {
   private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
 
   /** Three nodes that keep each checkpoint on two of them. */
-  private static final class Cluster implements AutoCloseable {
-    final Simulation simulation;
-    final List<SimNode<CheckpointStore>> nodes = new ArrayList<>();
-
+  private static final class Cluster extends SimCluster<CheckpointStore> {
     Cluster(long seed, int copies) {
-      simulation = Simulation.seeded(seed);
-      for (NodeId id : IDS) {
-        nodes.add(
-            simulation.node(
-                id,
-                environment -> {
-                  List<NodeId> peers = IDS.stream().filter(peer -> !peer.equals(id)).toList();
-                  peers.forEach(
-                      peer -> environment.transport().setPeer(peer, SimNode.addressOf(peer)));
-                  CheckpointOptions options = CheckpointOptions.in("checkpoints");
-                  return CheckpointStore.open(
-                      environment, copies == 1 ? options : options.withPeers(peers, copies));
-                }));
-      }
+      super(Simulation.seeded(seed), MINUTE);
+      startAll(
+          IDS,
+          environment -> {
+            connect(environment, IDS);
+            List<NodeId> peers = IDS.stream().filter(id -> !id.equals(environment.self())).toList();
+            CheckpointOptions options = CheckpointOptions.in("checkpoints");
+            return CheckpointStore.open(
+                environment, copies == 1 ? options : options.withPeers(peers, copies));
+          });
     }
 
     CheckpointStore store(int node) {
-      return nodes.get(node).service();
-    }
-
-    <T> T await(CompletableFuture<T> future) {
-      return simulation.await(future, MINUTE);
+      return service(node);
     }
 
     CheckpointInfo save(int node, long step) {
@@ -62,11 +52,6 @@ class CheckpointStoreTest {
       ByteArrayOutputStream out = new ByteArrayOutputStream();
       await(store(node).read(info, shard, out));
       return out.toByteArray();
-    }
-
-    @Override
-    public void close() {
-      simulation.close();
     }
   }
 
@@ -91,12 +76,7 @@ class CheckpointStoreTest {
         simulation.node(
             id,
             environment -> {
-              IDS.forEach(
-                  peer -> {
-                    if (!peer.equals(id)) {
-                      environment.transport().setPeer(peer, SimNode.addressOf(peer));
-                    }
-                  });
+              SimCluster.connect(environment, IDS);
               // All nodes are given the same list, as other stores are.
               CheckpointOptions options = CheckpointOptions.in("checkpoints").withPeers(IDS, 2);
               stores.add(CheckpointStore.open(environment, options));
@@ -122,8 +102,7 @@ class CheckpointStoreTest {
             id,
             environment -> {
               List<NodeId> peers = IDS.stream().filter(peer -> !peer.equals(id)).toList();
-              peers.forEach(
-                  peer -> environment.transport().setPeer(peer, SimNode.addressOf(peer)));
+              SimCluster.connect(environment, peers);
               CheckpointOptions its = CheckpointOptions.in("checkpoints").withPeers(peers, 3);
               CheckpointOptions options =
                   new CheckpointOptions(
@@ -349,8 +328,7 @@ class CheckpointStoreTest {
                 id,
                 environment -> {
                   List<NodeId> peers = IDS.stream().filter(peer -> !peer.equals(id)).toList();
-                  peers.forEach(
-                      peer -> environment.transport().setPeer(peer, SimNode.addressOf(peer)));
+                  SimCluster.connect(environment, peers);
                   CheckpointOptions models = CheckpointOptions.in("models").withPeers(peers, 3);
                   CheckpointOptions users = CheckpointOptions.in("users").withPeers(peers, 3);
                   CheckpointStore first = CheckpointStore.open(environment, models);

@@ -3,18 +3,17 @@ package io.quorate.replication.eventual;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.local.LocalOptions;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.IntStream;
 
 /** Some nodes, three unless told otherwise, with a store each, in the simulator. */
-final class EventualCluster<S> implements AutoCloseable {
+final class EventualCluster<S> extends SimCluster<CompletableFuture<S>> {
   static final Duration PATIENCE = Duration.ofSeconds(30);
   static final EventualOptions OPTIONS =
       EventualOptions.in("eventual")
@@ -24,9 +23,7 @@ final class EventualCluster<S> implements AutoCloseable {
                   .withCacheBytes(4 << 10)
                   .withSnapshotEveryBytes(64 << 10));
 
-  final Simulation simulation;
   final List<NodeId> ids;
-  final List<SimNode<CompletableFuture<S>>> nodes = new ArrayList<>();
 
   interface Opener<S> {
     CompletableFuture<S> open(Environment environment, List<NodeId> members);
@@ -38,21 +35,15 @@ final class EventualCluster<S> implements AutoCloseable {
 
   /** Nodes of which those behind the first {@code founders} are no members of the first. */
   EventualCluster(long seed, int founders, int size, Opener<S> opener) {
-    ids = IntStream.rangeClosed(1, size).mapToObj(i -> NodeId.of("n" + i)).toList();
-    simulation = Simulation.of(SimulationOptions.seeded(seed).withMaxEvents(20_000_000));
-    for (NodeId id : ids) {
-      nodes.add(
-          simulation.node(
-              id,
-              environment -> {
-                ids.stream()
-                    .filter(peer -> !peer.equals(id))
-                    .forEach(
-                        peer -> environment.transport().setPeer(peer, SimNode.addressOf(peer)));
-                boolean founder = ids.indexOf(id) < founders;
-                return opener.open(environment, founder ? ids.subList(0, founders) : ids);
-              }));
-    }
+    super(Simulation.of(SimulationOptions.seeded(seed).withMaxEvents(20_000_000)), PATIENCE);
+    ids = numbered(1, size);
+    startAll(
+        ids,
+        environment -> {
+          connect(environment, ids);
+          boolean founder = ids.indexOf(environment.self()) < founders;
+          return opener.open(environment, founder ? ids.subList(0, founders) : ids);
+        });
   }
 
   /** Stores of texts that keep the latest write. */
@@ -67,17 +58,13 @@ final class EventualCluster<S> implements AutoCloseable {
   }
 
   S store(int node) {
-    return simulation.await(nodes.get(node).service(), PATIENCE);
+    return await(service(node));
   }
 
   boolean isOpen(int node) {
     return nodes.get(node).isRunning()
-        && nodes.get(node).service().isDone()
-        && !nodes.get(node).service().isCompletedExceptionally();
-  }
-
-  <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, PATIENCE);
+        && service(node).isDone()
+        && !service(node).isCompletedExceptionally();
   }
 
   /** Ends all faults: the network is whole, disks and clocks are well, every node runs. */
@@ -91,10 +78,5 @@ final class EventualCluster<S> implements AutoCloseable {
       node.clock().correctWall();
       node.restart();
     }
-  }
-
-  @Override
-  public void close() {
-    simulation.close();
   }
 }

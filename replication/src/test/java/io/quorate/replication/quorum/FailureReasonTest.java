@@ -9,7 +9,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.List;
@@ -22,11 +22,7 @@ class FailureReasonTest {
 
   private static CompletableFuture<QuorumStore<String, String>> open(
       Environment environment, String name) {
-    for (NodeId peer : IDS) {
-      if (!peer.equals(environment.self())) {
-        environment.transport().setPeer(peer, SimNode.addressOf(peer));
-      }
-    }
+    SimCluster.connect(environment, IDS);
     return QuorumStore.open(
         environment,
         Placement.everywhere(1, IDS),

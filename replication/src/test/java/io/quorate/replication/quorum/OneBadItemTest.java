@@ -9,6 +9,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -36,11 +37,7 @@ class OneBadItemTest {
 
   private static <V> CompletableFuture<QuorumStore<String, V>> open(
       Environment environment, QuorumOptions options, Codec<V> codec) {
-    for (NodeId peer : IDS) {
-      if (!peer.equals(environment.self())) {
-        environment.transport().setPeer(peer, SimNode.addressOf(peer));
-      }
-    }
+    SimCluster.connect(environment, IDS);
     return QuorumStore.open(
         environment, Placement.everywhere(1, IDS), Codec.STRING, codec, options);
   }

@@ -3,6 +3,7 @@ package io.quorate.replication.quorum;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -22,15 +23,13 @@ import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 
 /** Some nodes with a quorum store each, in the simulator. */
-final class QuorumCluster implements AutoCloseable {
+final class QuorumCluster extends SimCluster<CompletableFuture<QuorumStore<String, String>>> {
   static final Duration PATIENCE = Duration.ofSeconds(30);
 
-  final Simulation simulation;
   /** The register through which a cluster agrees on its placement when that changes. */
   final SimulatedRegister register;
   final List<NodeId> ids = new ArrayList<>();
   private final Map<NodeId, DiskCopy> putBack = new TreeMap<>();
-  final List<SimNode<CompletableFuture<QuorumStore<String, String>>>> nodes = new ArrayList<>();
 
   QuorumCluster(long seed, int size) {
     this(seed, size, options());
@@ -47,21 +46,18 @@ final class QuorumCluster implements AutoCloseable {
   /** A cluster whose nodes choose their options at each start. */
   QuorumCluster(
       long seed, int size, Placement placement, Function<Environment, QuorumOptions> options) {
-    simulation = Simulation.of(SimulationOptions.seeded(seed).withMaxEvents(20_000_000));
+    super(simulationOf(seed), PATIENCE);
     register = new SimulatedRegister(simulation);
     ids.addAll(ids(size));
-    for (NodeId id : ids) {
-      nodes.add(
-          simulation.node(
-              id,
-              environment ->
-                  QuorumStore.open(
-                      connected(environment),
-                      placement,
-                      Codec.STRING,
-                      Codec.STRING,
-                      options.apply(environment))));
-    }
+    startAll(
+        ids,
+        environment ->
+            QuorumStore.open(
+                connected(environment),
+                placement,
+                Codec.STRING,
+                Codec.STRING,
+                options.apply(environment)));
   }
 
   private QuorumCluster(
@@ -69,22 +65,23 @@ final class QuorumCluster implements AutoCloseable {
       int size,
       Placement first,
       Function<Environment, QuorumOptions> options) {
-    this.simulation = simulation;
+    super(simulation, PATIENCE);
     this.register = new SimulatedRegister(simulation);
     ids.addAll(ids(size));
     register.form(first);
-    for (NodeId id : ids) {
-      nodes.add(
-          simulation.node(
-              id,
-              environment ->
-                  QuorumStore.open(
-                      connected(environment),
-                      register.seenBy(id),
-                      Codec.STRING,
-                      Codec.STRING,
-                      options.apply(environment))));
-    }
+    startAll(
+        ids,
+        environment ->
+            QuorumStore.open(
+                connected(environment),
+                register.seenBy(environment.self()),
+                Codec.STRING,
+                Codec.STRING,
+                options.apply(environment)));
+  }
+
+  private static Simulation simulationOf(long seed) {
+    return Simulation.of(SimulationOptions.seeded(seed).withMaxEvents(20_000_000));
   }
 
   /** A cluster of so many nodes whose placement begins with {@code first} and may change. */
@@ -95,11 +92,7 @@ final class QuorumCluster implements AutoCloseable {
   /** As above, with nodes that choose their options at each start. */
   static QuorumCluster changing(
       long seed, int size, Placement first, Function<Environment, QuorumOptions> options) {
-    return new QuorumCluster(
-        Simulation.of(SimulationOptions.seeded(seed).withMaxEvents(20_000_000)),
-        size,
-        first,
-        options);
+    return new QuorumCluster(simulationOf(seed), size, first, options);
   }
 
   /** As above, and every key on each of the first nodes. */
@@ -123,11 +116,7 @@ final class QuorumCluster implements AutoCloseable {
   }
 
   static List<NodeId> ids(int size) {
-    List<NodeId> ids = new ArrayList<>();
-    for (int i = 1; i <= size; i++) {
-      ids.add(NodeId.of("n" + i));
-    }
-    return ids;
+    return numbered(1, size);
   }
 
   /** Ends the node and has it find {@code copy} in the place of its files when it starts again. */
@@ -149,11 +138,7 @@ final class QuorumCluster implements AutoCloseable {
     if (copy != null) {
       copy.putBack(environment);
     }
-    for (NodeId peer : ids) {
-      if (!peer.equals(environment.self())) {
-        environment.transport().setPeer(peer, SimNode.addressOf(peer));
-      }
-    }
+    connect(environment, ids);
     return environment;
   }
 
@@ -213,7 +198,7 @@ final class QuorumCluster implements AutoCloseable {
   }
 
   ReplicaStatus status(int node) {
-    return simulation.await(store(node).status(), PATIENCE);
+    return await(store(node).status());
   }
 
   private Object describe(SimNode<CompletableFuture<QuorumStore<String, String>>> node) {
@@ -226,19 +211,19 @@ final class QuorumCluster implements AutoCloseable {
   }
 
   QuorumStore<String, String> store(int node) {
-    return simulation.await(nodes.get(node).service(), PATIENCE);
+    return await(service(node));
   }
 
   Tag put(int node, String key, String value, Consistency level) {
-    return simulation.await(store(node).put(key, value, WriteOptions.at(level)), PATIENCE);
+    return await(store(node).put(key, value, WriteOptions.at(level)));
   }
 
   Optional<Tag> delete(int node, String key, Consistency level) {
-    return simulation.await(store(node).delete(key, WriteOptions.at(level)), PATIENCE);
+    return await(store(node).delete(key, WriteOptions.at(level)));
   }
 
   Versioned<String> get(int node, String key, Consistency level) {
-    return simulation.await(store(node).get(key, ReadOptions.at(level)), PATIENCE);
+    return await(store(node).get(key, ReadOptions.at(level)));
   }
 
   void run(long millis) {
@@ -251,10 +236,5 @@ final class QuorumCluster implements AutoCloseable {
 
   void heal() {
     simulation.network().heal();
-  }
-
-  @Override
-  public void close() {
-    simulation.close();
   }
 }

@@ -2,20 +2,18 @@ package io.quorate.replication.quorum;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.partitioning.Member;
 import io.quorate.partitioning.SlotOptions;
 import io.quorate.partitioning.SlotTable;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 
 /** Measures memory and messages of a node for clusters of different sizes, in the simulator. */
 public final class QuorumGrowth {
@@ -71,17 +69,16 @@ public final class QuorumGrowth {
     }
   }
 
-  private static final class Cluster implements AutoCloseable {
-    final Simulation simulation =
-        Simulation.of(SimulationOptions.seeded(1).withMaxEvents(Long.MAX_VALUE));
+  private static final class Cluster
+      extends SimCluster<CompletableFuture<QuorumStore<String, byte[]>>> {
     final List<NodeId> ids;
-    final List<SimNode<CompletableFuture<QuorumStore<String, byte[]>>>> nodes = new ArrayList<>();
     long messages;
     int puts;
 
     /** Starts {@code size} nodes with keys, and one more without. */
     Cluster(int size) {
-      ids = IntStream.rangeClosed(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
+      super(Simulation.of(SimulationOptions.seeded(1).withMaxEvents(Long.MAX_VALUE)), TIMEOUT);
+      ids = numbered(0, size + 1);
       PlacementRegister register = new Copies(PlacementRegister.inProcess());
       register
           .form(
@@ -90,34 +87,28 @@ public final class QuorumGrowth {
                       Member.all(ids.subList(0, size), NodeId::value),
                       SlotOptions.defaults().withReplicas(3))))
           .join();
-      for (NodeId id : ids) {
-        nodes.add(
-            simulation.node(
-                id,
-                environment -> {
-                  ids.stream()
-                      .filter(peer -> !peer.equals(id))
-                      .forEach(
-                          peer -> environment.transport().setPeer(peer, SimNode.addressOf(peer)));
-                  return QuorumStore.open(
-                      environment,
-                      register,
-                      Codec.STRING,
-                      Codec.BYTES,
-                      QuorumOptions.in("quorum").withRepairInterval(Duration.ofHours(1)));
-                }));
-      }
+      startAll(
+          ids,
+          environment -> {
+            connect(environment, ids);
+            return QuorumStore.open(
+                environment,
+                register,
+                Codec.STRING,
+                Codec.BYTES,
+                QuorumOptions.in("quorum").withRepairInterval(Duration.ofHours(1)));
+          });
       simulation.run(Duration.ofSeconds(2));
     }
 
     QuorumStore<String, byte[]> store(int node) {
-      return simulation.await(nodes.get(node).service(), TIMEOUT);
+      return await(service(node));
     }
 
     void put(int count) {
       for (int i = 0; i < count; i++) {
         int key = puts++;
-        simulation.await(store(key % (ids.size() - 1)).put("key-" + key, new byte[100]), TIMEOUT);
+        await(store(key % (ids.size() - 1)).put("key-" + key, new byte[100]));
       }
     }
 
@@ -138,16 +129,11 @@ public final class QuorumGrowth {
     }
 
     void repair() {
-      simulation.await(store(0).repair(), TIMEOUT);
+      await(store(0).repair());
     }
 
     void change(PlacementChange change) {
-      simulation.await(store(0).change(change), TIMEOUT);
-    }
-
-    @Override
-    public void close() {
-      simulation.close();
+      await(store(0).change(change));
     }
   }
 

@@ -2,6 +2,7 @@ package io.quorate.replication.parameters;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.replication.checkpoint.CheckpointOptions;
@@ -247,12 +248,8 @@ final class SimulatedTables implements AutoCloseable {
   }
 
   void connect(Environment env) {
-    for (int i = -1; i < 8; i++) {
-      NodeId node = i < 0 ? MASTER : NodeId.of("n" + i);
-      if (!node.equals(env.self())) {
-        env.transport().setPeer(node, SimNode.addressOf(node));
-      }
-    }
+    SimCluster.connect(env, List.of(MASTER));
+    SimCluster.connect(env, SimCluster.numbered(0, 8));
   }
 
   private Part startNode(Environment env) {

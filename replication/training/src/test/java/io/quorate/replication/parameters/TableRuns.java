@@ -2,6 +2,7 @@ package io.quorate.replication.parameters;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.replication.checkpoint.CheckpointOptions;
@@ -129,12 +130,7 @@ final class TableRuns implements AutoCloseable {
   }
 
   private void connect(Environment env) {
-    for (String name : List.of("master", "n1", "n2", "n3")) {
-      NodeId node = NodeId.of(name);
-      if (!node.equals(env.self())) {
-        env.transport().setPeer(node, SimNode.addressOf(node));
-      }
-    }
+    SimCluster.connect(env, SimCluster.ids("master", "n1", "n2", "n3"));
   }
 
   /** Ends all processes; their disks stay. */

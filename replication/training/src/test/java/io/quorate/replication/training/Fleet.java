@@ -3,6 +3,7 @@ package io.quorate.replication.training;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -11,7 +12,6 @@ import io.quorate.replication.checkpoint.CheckpointStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -19,7 +19,7 @@ import java.util.function.UnaryOperator;
 /**
  * A simulated job of any size, whose gradients depend on the model and on the order of additions.
  */
-final class Fleet implements AutoCloseable, TrainingListener {
+final class Fleet extends SimCluster<TrainingWorker> implements TrainingListener {
   static final NodeId MASTER = NodeId.of("master");
   static final Duration TIMEOUT = Duration.ofHours(2);
   static final BatchSource<Integer> SHARDS =
@@ -35,10 +35,10 @@ final class Fleet implements AutoCloseable, TrainingListener {
         }
       };
 
-  final Simulation sim;
+  final Simulation sim = simulation;
   final TrainingOptions options;
   final int parameters;
-  final List<SimNode<TrainingWorker>> workers = new ArrayList<>();
+  final List<SimNode<TrainingWorker>> workers = nodes;
   final List<StepStats> steps = new ArrayList<>();
   final List<String> events = new ArrayList<>();
   final List<TrainingMaster> masters = new ArrayList<>();
@@ -64,7 +64,7 @@ final class Fleet implements AutoCloseable, TrainingListener {
   private int term;
 
   Fleet(long seed, TrainingOptions options, int parameters, int workers) {
-    this.sim = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false));
+    super(Simulation.of(SimulationOptions.seeded(seed).withBuggify(false)), TIMEOUT);
     this.options = options;
     this.parameters = parameters;
     for (int i = 0; i < workers; i++) {
@@ -77,20 +77,17 @@ final class Fleet implements AutoCloseable, TrainingListener {
   }
 
   SimNode<TrainingWorker> addWorker() {
-    SimNode<TrainingWorker> node =
-        sim.node(
-            NodeId.of("w" + workers.size()),
-            environment -> {
-              MemoryBudget.limit(environment, budgetBytes);
-              environment.transport().setPeer(MASTER, SimNode.addressOf(MASTER));
-              return TrainingWorker.builder(watching.apply(environment), options, function, SHARDS)
-                  .parameters(parameters)
-                  .parallelism(lanes)
-                  .master(MASTER)
-                  .open();
-            });
-    workers.add(node);
-    return node;
+    return start(
+        NodeId.of("w" + workers.size()),
+        environment -> {
+          MemoryBudget.limit(environment, budgetBytes);
+          environment.transport().setPeer(MASTER, SimNode.addressOf(MASTER));
+          return TrainingWorker.builder(watching.apply(environment), options, function, SHARDS)
+              .parameters(parameters)
+              .parallelism(lanes)
+              .master(MASTER)
+              .open();
+        });
   }
 
   private Loss gradient(float[] model, Integer shard, float[] sum, StepContext context) {
@@ -131,10 +128,6 @@ final class Fleet implements AutoCloseable, TrainingListener {
         .listener(this);
   }
 
-  <T> T await(CompletableFuture<T> future) {
-    return sim.await(future, TIMEOUT);
-  }
-
   String digest(MasterBuilder builder) {
     masters.add(builder.open());
     return await(masters.get(masters.size() - 1).report()).digest();
@@ -163,10 +156,5 @@ final class Fleet implements AutoCloseable, TrainingListener {
   @Override
   public void onStalled(Duration duration, String reason) {
     events.add("stalled: " + reason);
-  }
-
-  @Override
-  public void close() {
-    sim.close();
   }
 }
