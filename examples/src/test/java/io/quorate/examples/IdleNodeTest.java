@@ -14,6 +14,7 @@ import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -24,38 +25,20 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Counts the disk calls of a node whose application does nothing, or only holds leases. */
-class IdleNodeTest {
+class IdleNodeTest extends SimCluster<Cluster> {
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
-  private final Simulation simulation =
-      Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
-  private final List<NodeId> ids = Stream.of("a", "b", "c").map(NodeId::of).toList();
-  private List<SimNode<Cluster>> nodes;
+  private final List<NodeId> ids = ids("a", "b", "c");
 
-  @BeforeEach
-  void start() {
-    String initialMembers =
-        ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
-    nodes =
-        ids.stream()
-            .map(id ->
-                simulation.node(
-                    id, node -> Cluster.open(node, ClusterOptions.of(id.value(), initialMembers))))
-            .toList();
+  IdleNodeTest() {
+    super(Simulation.of(SimulationOptions.seeded(1).withBuggify(false)), MINUTE);
+    startAll(
+        ids, node -> Cluster.open(node, ClusterOptions.of(node.self().value(), addresses(ids))));
     simulation.run(Duration.ofMillis(1));
     nodes.forEach(node -> await(node.service().ready()));
-  }
-
-  @AfterEach
-  void stop() {
-    simulation.close();
   }
 
   @Test
@@ -158,9 +141,5 @@ class IdleNodeTest {
     long before = nodes.get(0).disk().callCount();
     simulation.run(MINUTE);
     return nodes.get(0).disk().callCount() - before;
-  }
-
-  private <T> T await(CompletableFuture<T> future) {
-    return simulation.await(future, MINUTE);
   }
 }

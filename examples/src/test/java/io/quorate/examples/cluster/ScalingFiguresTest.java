@@ -6,6 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.scale.Scale;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -110,11 +111,7 @@ class ScalingFiguresTest {
   }
 
   private CompletableFuture<QuorumStore<String, byte[]>> open(Environment environment) {
-    for (NodeId peer : ids) {
-      if (!peer.equals(environment.self())) {
-        environment.transport().setPeer(peer, SimNode.addressOf(peer));
-      }
-    }
+    SimCluster.connect(environment, ids);
     return QuorumStore.open(
         environment, register, Codec.STRING, Codec.BYTES, QuorumOptions.in("quorum"));
   }

@@ -6,13 +6,13 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -39,8 +39,7 @@ class LargeClusterTest {
   @BeforeEach
   void start() {
     List<NodeId> ids = IntStream.range(10, 22).mapToObj(i -> NodeId.of("n" + i)).toList();
-    String initialMembers =
-        ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
+    String initialMembers = SimCluster.addresses(ids);
     for (NodeId id : ids) {
       nodes.add(
           sim.node(id, its -> Cluster.open(its, ClusterOptions.of(id.value(), initialMembers))));

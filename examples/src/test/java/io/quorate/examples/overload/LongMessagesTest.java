@@ -7,7 +7,7 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.training.BatchSource;
@@ -22,7 +22,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -120,8 +119,7 @@ class LongMessagesTest {
 
   private void found(int size) {
     List<NodeId> ids = IntStream.range(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
-    String initialMembers =
-        ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
+    String initialMembers = SimCluster.addresses(ids);
     for (NodeId id : ids) {
       nodes.add(
           sim.node(id, its -> Cluster.open(its, ClusterOptions.of(id.value(), initialMembers)))

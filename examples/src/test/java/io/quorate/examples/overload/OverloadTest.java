@@ -7,7 +7,7 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.eventual.EventualStore;
@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -218,8 +217,7 @@ class OverloadTest {
           .roundTrip("us", "ap", Duration.ofMillis(150))
           .roundTrip("eu", "ap", Duration.ofMillis(220));
     }
-    String initialMembers =
-        ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
+    String initialMembers = SimCluster.addresses(ids);
     for (NodeId id : ids) {
       ClusterOptions options =
           ClusterOptions.of(id.value(), initialMembers)

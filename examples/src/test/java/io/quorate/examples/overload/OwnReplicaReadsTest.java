@@ -8,14 +8,13 @@ import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -33,8 +32,7 @@ class OwnReplicaReadsTest {
 
   @BeforeEach
   void start() {
-    String members =
-        ids.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
+    String members = SimCluster.addresses(ids);
     List<Cluster> clusters = new ArrayList<>();
     for (NodeId id : ids) {
       Cluster cluster =

@@ -6,7 +6,7 @@ import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.models.ModelRegistry;
@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -108,7 +107,7 @@ final class SteadyLoad implements AutoCloseable {
     registries.forEach(registry -> await(registry.ready()));
     byte[] file = new byte[(int) (10 * setting.bitsPerSecond() / 8)];
     await(registries.get(0).publish("ranker", "one", Map.of("model.bin", ShardSource.of(file))));
-    String members = entries(ids.subList(0, clusters.size()));
+    String members = SimCluster.addresses(ids.subList(0, clusters.size()));
     for (int i = 0; i < clusters.size(); i++) {
       NodeId pod = NodeId.of("pod" + i);
       sim.network().zone(ids.get(CALLER).value(), pod);
@@ -172,16 +171,10 @@ final class SteadyLoad implements AutoCloseable {
       }
     }
     for (NodeId id : members) {
-      ClusterOptions options = ClusterOptions.of(id.value(), entries(members));
+      ClusterOptions options = ClusterOptions.of(id.value(), SimCluster.addresses(members));
       clusters.add(sim.node(id, environment -> Cluster.open(environment, options)).service());
     }
     clusters.forEach(cluster -> await(cluster.ready()));
-  }
-
-  private static String entries(List<NodeId> members) {
-    return members.stream()
-        .map(id -> id + "=" + SimNode.addressOf(id))
-        .collect(Collectors.joining(","));
   }
 
   private Duration roundTrip(int node, int other) {

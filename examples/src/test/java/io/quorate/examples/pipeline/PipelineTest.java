@@ -9,6 +9,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.process.Jvm;
 import io.quorate.core.scale.Scale;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -28,15 +29,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -98,9 +96,9 @@ class PipelineTest {
       String victim = NODES.get((stage.ordinal() + i) % NODES.size());
       try (World world = new World(0)) {
         world.runTo(stage);
-        world.nodes.get(victim).crash();
-        world.sim.run(Duration.ofSeconds(20));
-        world.nodes.get(victim).restart();
+        world.node(victim).crash();
+        world.simulation.run(Duration.ofSeconds(20));
+        world.node(victim).restart();
 
         for (String node : NODES) {
           assertThat(world.served(node))
@@ -166,29 +164,21 @@ class PipelineTest {
     }
   }
 
-  private static final class World implements AutoCloseable {
-    final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
-    final Map<String, SimNode<ClassifierPipeline>> nodes = new TreeMap<>();
+  private static final class World extends SimCluster<ClassifierPipeline> {
     private final TabularModel network = PipelineProgram.networkFor(table);
 
     World(int extraEpochs) {
+      super(Simulation.of(SimulationOptions.seeded(1).withBuggify(false)), LIMIT);
       int epochs = MIN_STEPS * 256 / table.training().size() + 1 + extraEpochs;
-      String members =
-          NODES.stream()
-              .map(name -> name + "=" + SimNode.addressOf(NodeId.of(name)))
-              .collect(Collectors.joining(","));
-      for (String name : NODES) {
-        nodes.put(
-            name,
-            sim.node(
-                NodeId.of(name),
-                node ->
-                    new ClassifierPipeline(
-                        Cluster.open(node, ClusterOptions.of(name, members)),
-                        partitions,
-                        network,
-                        epochs)));
-      }
+      List<NodeId> ids = NODES.stream().map(NodeId::of).toList();
+      startAll(
+          ids,
+          node ->
+              new ClassifierPipeline(
+                  Cluster.open(node, ClusterOptions.of(node.self().value(), addresses(ids))),
+                  partitions,
+                  network,
+                  epochs));
     }
 
     void runTo(Stage stage) {
@@ -204,44 +194,39 @@ class PipelineTest {
     }
 
     private void runUntilDone(Function<ClassifierPipeline, CompletableFuture<?>> stage) {
-      sim.runUntil(
-          () -> nodes.values().stream().anyMatch(node -> stage.apply(node.service()).isDone()),
-          LIMIT);
+      simulation.runUntil(
+          () -> nodes.stream().anyMatch(node -> stage.apply(node.service()).isDone()), LIMIT);
     }
 
     private void runUntilJob(Predicate<Report> reached) {
-      while (nodes.values().stream()
-          .flatMap(node ->
-              sim
-                  .await(Admin.of(node.environment()).report(), LIMIT)
-                  .reports("components")
-                  .stream())
+      while (nodes.stream()
+          .flatMap(
+              node -> await(Admin.of(node.environment()).report()).reports("components").stream())
           .filter(
               part -> part.text("kind").equals("training") && part.text("state").equals("running"))
           .noneMatch(reached)) {
-        assertThat(nodes.get("a").service().trained).as("the stage was missed").isNotDone();
-        assertThat(sim.nowNanos()).isLessThan(LIMIT.toNanos());
-        sim.run(Duration.ofMillis(2));
+        assertThat(service("a").trained).as("the stage was missed").isNotDone();
+        assertThat(simulation.nowNanos()).isLessThan(LIMIT.toNanos());
+        simulation.run(Duration.ofMillis(2));
       }
     }
 
     /** The file that {@code name} has loaded, which must explain its predictions. */
     byte[] served(String name) throws IOException {
-      SimNode<ClassifierPipeline> node = nodes.get(name);
-      sim.await(node.service().released, LIMIT);
+      SimNode<ClassifierPipeline> node = node(name);
+      await(node.service().released);
       List<Row> rows = table.heldOut().subList(0, 20);
       List<Integer> answers =
           rows.stream()
               .map(row ->
-                  sim.await(
+                  await(
                       node.service()
                           .models
                           .predict(
                               ClassifierPipeline.MODEL,
                               "ada",
                               table.unscaled(row.text()),
-                              Deadline.none()),
-                      LIMIT))
+                              Deadline.none())))
               .toList();
       byte[] bytes =
           node.disk()
@@ -256,11 +241,6 @@ class PipelineTest {
       assertThat(answers)
           .isEqualTo(rows.stream().map(row -> network.guess(parameters, row.features())).toList());
       return bytes;
-    }
-
-    @Override
-    public void close() {
-      sim.close();
     }
   }
 }

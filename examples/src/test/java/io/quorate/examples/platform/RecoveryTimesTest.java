@@ -43,7 +43,7 @@ class RecoveryTimesTest {
     assertThat(shareOfVictim(LIMIT)).as("while it is well").isGreaterThan(kind.largestShare);
 
     switch (kind) {
-      case KILLED -> platform.nodes.get(VICTIM).kill();
+      case KILLED -> platform.node(VICTIM.value()).kill();
       case SLOW -> platform.moods.put(VICTIM, Mood.SLOW);
       case FAILING -> platform.moods.put(VICTIM, Mood.FAILING);
     }
@@ -81,7 +81,7 @@ class RecoveryTimesTest {
 
   @Test
   void the_strong_store_writes_again_after_its_leader_is_killed() {
-    platform.nodes.values().stream()
+    platform.nodes.stream()
         .filter(node -> node.service().facts.node().status().role() == Role.LEADER)
         .findFirst()
         .orElseThrow()
@@ -89,7 +89,7 @@ class RecoveryTimesTest {
 
     CompletableFuture<?> written =
         CompletableFuture.anyOf(
-            platform.running().stream()
+            platform.applications().stream()
                 .map(node -> node.facts.put("key", new byte[8]))
                 .toArray(CompletableFuture<?>[]::new));
 
@@ -99,14 +99,14 @@ class RecoveryTimesTest {
 
   @Test
   void the_feature_store_writes_the_keys_of_a_killed_node() {
-    PlatformApplication node = platform.running().get(0);
+    PlatformApplication node = platform.applications().get(0);
     Placement placement = platform.await(node.features.placement()).current();
     String key =
         profiles().keySet().stream()
             .filter(each -> placement.replicasOf(Codec.STRING.encode(each)).contains(VICTIM))
             .findFirst()
             .orElseThrow();
-    platform.nodes.get(VICTIM).kill();
+    platform.node(VICTIM.value()).kill();
 
     CompletableFuture<?> written = node.features.put(key, new byte[8]);
 
@@ -116,8 +116,8 @@ class RecoveryTimesTest {
 
   @Test
   void a_node_with_an_empty_disk_gets_its_data_back() {
-    platform.await(platform.running().get(0).features.putAll(profiles()));
-    SimNode<PlatformApplication> node = platform.nodes.get(VICTIM);
+    platform.await(platform.applications().get(0).features.putAll(profiles()));
+    SimNode<PlatformApplication> node = platform.node(VICTIM.value());
     node.wipe();
     node.restart();
 

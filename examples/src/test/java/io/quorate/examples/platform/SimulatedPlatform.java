@@ -6,6 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -27,21 +28,19 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 
 /** The demo's application and front on virtual time, under the demo's 300 requests per second. */
-final class SimulatedPlatform implements AutoCloseable {
+final class SimulatedPlatform extends SimCluster<PlatformApplication> {
   private static final Exam EXAM = Exam.languages();
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
-  final Simulation sim;
-  final Map<NodeId, SimNode<PlatformApplication>> nodes = new TreeMap<>();
+  final Simulation sim = simulation;
   final Map<NodeId, Mood> moods = new TreeMap<>();
   final Front front;
   private long requests;
 
   SimulatedPlatform(long seed) {
-    sim = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false));
+    super(Simulation.of(SimulationOptions.seeded(seed).withBuggify(false)), TIMEOUT);
     Map<NodeId, String> regions = new TreeMap<>();
     for (String region : Platform.REGIONS) {
       replicasIn(region).forEach(id -> regions.put(id, region));
@@ -52,12 +51,9 @@ final class SimulatedPlatform implements AutoCloseable {
         .roundTrip("eu", "us", Platform.roundTrip("eu", "us"))
         .roundTrip("us", "ap", Platform.roundTrip("us", "ap"))
         .roundTrip("eu", "ap", Platform.roundTrip("eu", "ap"));
-    String initialMembers =
-        regions.keySet().stream()
-            .map(id -> id + "=" + SimNode.addressOf(id))
-            .collect(Collectors.joining(","));
-    regions.keySet().forEach(id -> nodes.put(id, sim.node(id, node -> open(node, initialMembers))));
-    nodes.values().forEach(node -> await(node.service().cluster.ready()));
+    String initialMembers = addresses(regions.keySet());
+    startAll(List.copyOf(regions.keySet()), node -> open(node, initialMembers));
+    nodes.forEach(node -> await(node.service().cluster.ready()));
     await(release("1", 0, ReleaseOptions.defaults()));
     front = front(regions, seed);
     sim.every(Duration.ofMillis(10), () -> Platform.REGIONS.forEach(this::ask));
@@ -137,15 +133,11 @@ final class SimulatedPlatform implements AutoCloseable {
   CompletableFuture<Void> release(String version, float value, ReleaseOptions plan) {
     float[] parameters = new float[EXAM.layout().size()];
     Arrays.fill(parameters, value);
-    return running().get(0).release(version, Weights.of(EXAM.layout(), parameters), plan);
+    return applications().get(0).release(version, Weights.of(EXAM.layout(), parameters), plan);
   }
 
-  List<PlatformApplication> running() {
-    return nodes.values().stream().filter(SimNode::isRunning).map(SimNode::service).toList();
-  }
-
-  <T> T await(CompletableFuture<T> future) {
-    return sim.await(future, TIMEOUT);
+  List<PlatformApplication> applications() {
+    return nodes.stream().filter(SimNode::isRunning).map(SimNode::service).toList();
   }
 
   /** Runs until {@code condition} holds, and returns the virtual time that took. */
@@ -160,6 +152,6 @@ final class SimulatedPlatform implements AutoCloseable {
   @Override
   public void close() {
     front.close();
-    sim.close();
+    super.close();
   }
 }

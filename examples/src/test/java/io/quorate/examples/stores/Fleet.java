@@ -6,30 +6,25 @@ import io.quorate.consensus.coordination.NodeList;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
-import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 
 /** A simulated cluster whose nodes all open the same components. A name such as eu-1 has a zone. */
-final class Fleet<T> implements AutoCloseable {
+final class Fleet<T> extends SimCluster<Fleet.Service<T>> {
   static final Duration LIMIT = Duration.ofMinutes(10);
 
-  private record Service<T>(Cluster cluster, T components) {}
+  record Service<T>(Cluster cluster, T components) {}
 
-  final Simulation sim;
+  final Simulation sim = simulation;
   private final String initialMembers;
   private final UnaryOperator<ClusterOptions> options;
   private final Function<Cluster, T> open;
-  private final Map<String, SimNode<Service<T>>> nodes = new TreeMap<>();
 
   /** Starts the initial members, which are separated by blanks. */
   Fleet(long seed, String initialMembers, Function<Cluster, T> open) {
@@ -41,11 +36,10 @@ final class Fleet<T> implements AutoCloseable {
       String initialMembers,
       UnaryOperator<ClusterOptions> options,
       Function<Cluster, T> open) {
+    super(Simulation.of(SimulationOptions.seeded(seed).withBuggify(false)), LIMIT);
     this.options = options;
-    this.sim = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false));
     this.open = open;
-    this.initialMembers =
-        names(initialMembers).stream().map(Fleet::entry).collect(Collectors.joining(","));
+    this.initialMembers = addresses(ids(initialMembers.split(" ")));
     names(initialMembers).forEach(this::start);
   }
 
@@ -53,24 +47,17 @@ final class Fleet<T> implements AutoCloseable {
     return List.of(names.split(" "));
   }
 
-  private static String entry(String name) {
-    return name + "=" + SimNode.addressOf(NodeId.of(name));
-  }
-
   void start(String name) {
     if (name.contains("-")) {
       sim.network().zone(name.split("-")[0], NodeId.of(name));
     }
-    nodes.put(
-        name,
-        sim.node(
-            NodeId.of(name),
-            environment -> {
-              Cluster cluster =
-                  Cluster.open(
-                      environment, options.apply(ClusterOptions.of(entry(name), initialMembers)));
-              return new Service<>(cluster, open.apply(cluster));
-            }));
+    start(
+        NodeId.of(name),
+        environment -> {
+          ClusterOptions defaults = ClusterOptions.of(addresses(ids(name)), initialMembers);
+          Cluster cluster = Cluster.open(environment, options.apply(defaults));
+          return new Service<>(cluster, open.apply(cluster));
+        });
   }
 
   Fleet<T> ready() {
@@ -78,28 +65,12 @@ final class Fleet<T> implements AutoCloseable {
     return this;
   }
 
-  List<String> running() {
-    return nodes.keySet().stream().filter(name -> node(name).isRunning()).toList();
-  }
-
-  SimNode<?> node(String name) {
-    return nodes.get(name);
-  }
-
   Cluster cluster(String name) {
-    return nodes.get(name).service().cluster();
+    return service(name).cluster();
   }
 
   T on(String name) {
-    return nodes.get(name).service().components();
-  }
-
-  <R> R await(CompletableFuture<R> future) {
-    return sim.await(future, LIMIT);
-  }
-
-  boolean succeeds(CompletableFuture<?> future) {
-    return await(future.handle((result, failure) -> failure == null));
+    return service(name).components();
   }
 
   void run(int seconds) {
@@ -108,10 +79,7 @@ final class Fleet<T> implements AutoCloseable {
 
   /** Cuts {@code names} off from all other nodes. */
   void cutOff(String names) {
-    List<NodeId> inside = names(names).stream().map(NodeId::of).toList();
-    List<NodeId> outside = new ArrayList<>(nodes.keySet().stream().map(NodeId::of).toList());
-    outside.removeAll(inside);
-    sim.network().partition(inside, outside);
+    cutOff(names(names));
   }
 
   private NodeList listOutside(String name) {
@@ -150,10 +118,5 @@ final class Fleet<T> implements AutoCloseable {
         .filter(part -> part.text("kind").equals(kind))
         .findFirst()
         .orElseThrow();
-  }
-
-  @Override
-  public void close() {
-    sim.close();
   }
 }
