@@ -64,6 +64,11 @@ module io.quorate.core {
       io.quorate.replication,
       io.quorate.spring,
       io.quorate.topics;
+  exports io.quorate.core.codec.format to
+      io.quorate.consensus,
+      io.quorate.models,
+      io.quorate.replication,
+      io.quorate.training;
   exports io.quorate.core.flow to
       io.quorate.consensus,
       io.quorate.replication,

@@ -33,19 +33,19 @@ record CheckpointHolderSurvey(
     static Listed read(ByteReader in) {
       Listed listed = new Listed(new ArrayList<>(), new TreeMap<>());
       for (int i = in.count(3, "checkpoints"); i > 0; i--) {
-        listed.ids.add(CheckpointMessage.readId(in));
+        listed.ids.add(CheckpointMessage.ID.read(in));
       }
       while (in.remaining() > 0) {
-        listed.pins.put(CheckpointMessage.readId(in), in.text());
+        listed.pins.put(CheckpointMessage.ID.read(in), in.text());
       }
       return listed;
     }
 
     void write(ByteWriter out) {
       out.varint(ids.size());
-      ids.forEach(id -> CheckpointMessage.writeId(out, id));
+      ids.forEach(id -> CheckpointMessage.ID.write(out, id));
       pins.forEach((id, holder) -> {
-        CheckpointMessage.writeId(out, id);
+        CheckpointMessage.ID.write(out, id);
         out.text(holder);
       });
     }

@@ -1,9 +1,18 @@
 package io.quorate.replication.checkpoint;
 
-import io.quorate.core.NodeId;
+import static io.quorate.core.codec.format.Formats.NODE;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.VARINT;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.field;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.varint;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.format.Formats;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -84,124 +93,65 @@ sealed interface CheckpointMessage {
     static final int MAX_OVERHEAD_BYTES = 32 << 10;
   }
 
+  int MAX_FETCH_BYTES = 8 << 20;
+
+  /** The form of an id in messages and records. */
+  Codec<CheckpointId> ID = record(lookup(), CheckpointId.class, VARLONG, NODE);
+
   /** The table above. */
-  Codec<CheckpointMessage> CODEC =
-      new Codec<>() {
-        private static final int VERSION = 1;
-        private static final int MAX_FETCH_BYTES = 8 << 20;
+  Codec<CheckpointMessage> CODEC = describe();
 
-        @Override
-        public void write(ByteWriter out, CheckpointMessage message) {
-          out.int8(VERSION);
-          if (message instanceof ListAll) {
-            out.int8(1);
-          } else if (message instanceof Begin begin) {
-            id(out.int8(2), begin.id);
-          } else if (message instanceof Chunk chunk) {
-            id(out.int8(3), chunk.id);
-            out.text(chunk.shard).varint(chunk.offset).bytes(chunk.bytes);
-          } else if (message instanceof Commit commit) {
-            id(out.int8(4), commit.info.id());
-            ManifestCodec.INSTANCE.write(out, commit.info);
-          } else if (message instanceof Describe describe) {
-            id(out.int8(5), describe.id);
-          } else if (message instanceof Fetch fetch) {
-            id(out.int8(6), fetch.id);
-            out.text(fetch.shard).varint(fetch.offset).varint(fetch.maxBytes);
-          } else if (message instanceof Pin pin) {
-            id(out.int8(7), pin.id);
-            out.text(pin.holder);
-          } else if (message instanceof Unpin unpin) {
-            id(out.int8(8), unpin.id);
-            out.text(unpin.holder);
-          } else if (message instanceof Collect) {
-            out.int8(9);
-          } else if (message instanceof Delete delete) {
-            id(out.int8(10), delete.info.id());
-            ManifestCodec.INSTANCE.write(out, delete.info);
-          } else if (message instanceof IsSpare) {
-            out.int8(11);
-          } else if (message instanceof Keep keep) {
-            id(out.int8(13), keep.id);
-            out.varint(keep.maxHolders);
-          } else if (message instanceof Deletions deletions) {
-            out.int8(14).varint(deletions.knownVersion);
-          } else if (message instanceof Learn learn) {
-            out.int8(16).varint(learn.version);
-          } else if (message instanceof Batch batch) {
-            out.int8(15).varint(batch.parts.size());
-            batch.parts.forEach(part -> out.block(encode(part)));
-          } else {
-            throw new AssertionError("unhandled message " + message);
-          }
-        }
-
-        @Override
-        public CheckpointMessage read(ByteReader in) {
-          in.expectVersion(VERSION, "checkpoint message");
-          int kind = in.uint8();
-          if (kind == 1 || kind == 9) {
-            return kind == 1 ? new ListAll() : new Collect();
-          } else if (kind == 11) {
-            return new IsSpare();
-          } else if (kind == 14) {
-            return new Deletions(in.varint());
-          } else if (kind == 15) {
-            return readBatch(in);
-          } else if (kind == 16) {
-            return new Learn(in.varint());
-          }
-          CheckpointId id = readId(in);
-          return switch (kind) {
-            case 2 -> new Begin(id);
-            case 3 -> new Chunk(id, in.text(), in.varint(), in.bytes(in.remaining()));
-            case 4 -> new Commit(ManifestCodec.INSTANCE.read(in));
-            case 5 -> new Describe(id);
-            case 6 -> new Fetch(id, in.text(), in.varint(), in.varint(MAX_FETCH_BYTES, "bytes"));
-            case 7 -> new Pin(id, in.text());
-            case 8 -> new Unpin(id, in.text());
-            case 10 -> new Delete(ManifestCodec.INSTANCE.read(in));
-            case 13 -> new Keep(id, in.varint(Integer.MAX_VALUE, "holders"));
-            default -> throw in.malformed("kind " + kind);
-          };
-        }
-
-        private Batch readBatch(ByteReader in) {
-          List<CheckpointMessage> parts = new ArrayList<>();
-          long fetchedBytes = 0;
-          for (int left = in.varint(Batch.MAX_PARTS, "parts"); left > 0; left--) {
-            byte[] part = in.block();
-            if (part.length < 2 || (part[1] != 3 && part[1] != 6)) {
-              throw in.malformed("a part that is neither a chunk nor a fetch");
-            }
-            CheckpointMessage message = decode(part);
-            fetchedBytes += message instanceof Fetch fetch ? fetch.maxBytes : 0;
-            parts.add(message);
-          }
-          if (fetchedBytes > MAX_FETCH_BYTES) {
-            throw in.malformed("fetches of " + fetchedBytes + " bytes");
-          }
-          return new Batch(parts);
-        }
-      };
-
-  private static void id(ByteWriter out, CheckpointId id) {
-    out.varint(id.sequence()).text(id.origin().value());
+  private static Codec<CheckpointMessage> describe() {
+    Codec<CheckpointInfo> manifest =
+        field(
+            (out, info) -> {
+              ID.write(out, info.id());
+              ManifestCodec.INSTANCE.write(out, info);
+            },
+            in -> {
+              ID.read(in);
+              return ManifestCodec.INSTANCE.read(in);
+            });
+    Codec<List<CheckpointMessage>> parts =
+        field(CheckpointMessage::writeParts, CheckpointMessage::readParts);
+    return Formats.<CheckpointMessage>messages(lookup(), 1, "checkpoint message")
+        .kind(1, ListAll.class)
+        .kind(2, Begin.class, ID)
+        .kind(3, Chunk.class, ID, TEXT, VARLONG, Codec.BYTES)
+        .kind(4, Commit.class, manifest)
+        .kind(5, Describe.class, ID)
+        .kind(6, Fetch.class, ID, TEXT, VARLONG, varint(MAX_FETCH_BYTES, "bytes"))
+        .kind(7, Pin.class, ID, TEXT)
+        .kind(8, Unpin.class, ID, TEXT)
+        .kind(9, Collect.class)
+        .kind(10, Delete.class, manifest)
+        .kind(11, IsSpare.class)
+        .kind(13, Keep.class, ID, VARINT)
+        .kind(14, Deletions.class, VARLONG)
+        .kind(15, Batch.class, parts)
+        .kind(16, Learn.class, VARLONG);
   }
 
-  /** Reads what was written of an id. */
-  static CheckpointId readId(ByteReader in) {
-    long sequence = in.varint();
-    String origin = in.text(64, "origin");
-    try {
-      return new CheckpointId(sequence, NodeId.of(origin));
-    } catch (IllegalArgumentException e) {
-      throw in.malformed("invalid id: " + e.getMessage());
+  private static void writeParts(ByteWriter out, List<CheckpointMessage> parts) {
+    out.varint(parts.size());
+    parts.forEach(part -> out.block(CODEC.encode(part)));
+  }
+
+  private static List<CheckpointMessage> readParts(ByteReader in) {
+    List<CheckpointMessage> parts = new ArrayList<>();
+    long fetchedBytes = 0;
+    for (int left = in.varint(Batch.MAX_PARTS, "parts"); left > 0; left--) {
+      byte[] part = in.block();
+      if (part.length < 2 || (part[1] != 3 && part[1] != 6)) {
+        throw in.malformed("a part that is neither a chunk nor a fetch");
+      }
+      CheckpointMessage message = CODEC.decode(part);
+      fetchedBytes += message instanceof Fetch fetch ? fetch.maxBytes : 0;
+      parts.add(message);
     }
-  }
-
-  /** Writes an id the way {@link #readId} reads it. */
-  static void writeId(ByteWriter out, CheckpointId id) {
-    id(out, id);
+    if (fetchedBytes > MAX_FETCH_BYTES) {
+      throw in.malformed("fetches of " + fetchedBytes + " bytes");
+    }
+    return parts;
   }
 }

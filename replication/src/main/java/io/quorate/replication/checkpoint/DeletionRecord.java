@@ -415,7 +415,7 @@ final class DeletionRecord implements AutoCloseable {
   static byte[] encode(List<Tombstone> tombstones) {
     ByteWriter out = new ByteWriter().int8(VERSION).varint(tombstones.size());
     for (Tombstone tombstone : tombstones) {
-      CheckpointMessage.writeId(out, tombstone.id);
+      CheckpointMessage.ID.write(out, tombstone.id);
       out.int64(tombstone.savedAtMillis).bool(tombstone.isExact);
     }
     return out.toByteArray();
@@ -426,7 +426,7 @@ final class DeletionRecord implements AutoCloseable {
     in.expectVersion(VERSION, "record of deleted checkpoints");
     List<Tombstone> tombstones = new ArrayList<>();
     for (int left = in.count(Long.BYTES, "tombstones"); left > 0; left--) {
-      tombstones.add(new Tombstone(CheckpointMessage.readId(in), in.int64(), in.bool()));
+      tombstones.add(new Tombstone(CheckpointMessage.ID.read(in), in.int64(), in.bool()));
     }
     in.expectEnd();
     return List.copyOf(tombstones);

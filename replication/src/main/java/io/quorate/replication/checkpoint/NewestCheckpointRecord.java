@@ -65,10 +65,10 @@ final class NewestCheckpointRecord {
 
     byte[] encode() {
       ByteWriter out = new ByteWriter().int8(VERSION);
-      CheckpointMessage.writeId(out, newest);
+      CheckpointMessage.ID.write(out, newest);
       if (!sparse.equals(Optional.of(newest))) {
         out.bool(sparse.isPresent());
-        sparse.ifPresent(id -> CheckpointMessage.writeId(out, id));
+        sparse.ifPresent(id -> CheckpointMessage.ID.write(out, id));
       }
       return out.toByteArray();
     }
@@ -76,12 +76,12 @@ final class NewestCheckpointRecord {
     static Entry decode(byte[] bytes) {
       ByteReader in = new ByteReader(bytes);
       in.expectVersion(VERSION, "record of the newest checkpoint");
-      CheckpointId newest = CheckpointMessage.readId(in);
+      CheckpointId newest = CheckpointMessage.ID.read(in);
       if (in.remaining() == 0) {
         return new Entry(newest, Optional.of(newest));
       }
       return new Entry(
-          newest, in.bool() ? Optional.of(CheckpointMessage.readId(in)) : Optional.empty());
+          newest, in.bool() ? Optional.of(CheckpointMessage.ID.read(in)) : Optional.empty());
     }
   }
 

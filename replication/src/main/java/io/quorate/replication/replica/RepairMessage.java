@@ -1,13 +1,27 @@
 package io.quorate.replication.replica;
 
+import static io.quorate.core.codec.format.Formats.BLOCK;
+import static io.quorate.core.codec.format.Formats.BOOL;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.LONGS;
+import static io.quorate.core.codec.format.Formats.NODES;
+import static io.quorate.core.codec.format.Formats.UINT8;
+import static io.quorate.core.codec.format.Formats.VARINT;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.field;
+import static io.quorate.core.codec.format.Formats.implied;
+import static io.quorate.core.codec.format.Formats.list;
+import static io.quorate.core.codec.format.Formats.mapped;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.varint;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.format.Formats;
 import io.quorate.replication.Tag;
 import io.quorate.replication.local.store.Cell;
 import io.quorate.replication.local.store.Key;
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -109,192 +123,37 @@ sealed interface RepairMessage {
   record Held(Key key, Cell cell) {}
 
   /** The table above. */
-  Codec<RepairMessage> CODEC =
-      new Codec<>() {
-        private static final int VERSION = 1;
-        private static final int MAX_VALUE_BYTES = 64 << 20;
+  Codec<RepairMessage> CODEC = describe();
 
-        @Override
-        public void write(ByteWriter out, RepairMessage message) {
-          out.int8(VERSION);
-          if (message instanceof Root root) {
-            scope(out.int8(1), root.scope);
-          } else if (message instanceof Children children) {
-            scope(out.int8(2), children.scope);
-            numbers(out.int8(children.level), children.nodes);
-          } else if (message instanceof Leaves leaves) {
-            scope(out.int8(leaves.withSizes ? 15 : 3), leaves.scope);
-            numbers(out, leaves.leaves);
-          } else if (message instanceof Fetch fetch) {
-            scope(out.int8(4), fetch.scope);
-            out.varint(fetch.keys.size());
-            fetch.keys.forEach(key -> out.block(key.bytes()));
-          } else if (message instanceof Push push) {
-            scope(out.int8(5), push.scope);
-            cells(out, push.cells);
-          } else if (message instanceof Summary summary) {
-            standing(out.int8(6), summary.standing).int64(summary.root);
-          } else if (message instanceof Hashes hashes) {
-            out.int8(7).varint(hashes.hashes.length);
-            for (long hash : hashes.hashes) {
-              out.int64(hash);
-            }
-          } else if (message instanceof Versions versions) {
-            out.int8(versions.withSizes ? 16 : 8).varint(versions.versions.size());
-            for (Version version : versions.versions) {
-              Tag.CODEC.write(out.block(version.key.bytes()), version.tag);
-              if (versions.withSizes) {
-                out.varint(version.bytes);
-              }
-            }
-          } else if (message instanceof Cells held) {
-            cells(out.int8(9), held.cells);
-          } else if (message instanceof Taken) {
-            out.int8(10);
-          } else if (message instanceof Elsewhere elsewhere) {
-            out.int8(11).varint(elsewhere.epoch);
-          } else if (message instanceof Groups groups) {
-            scope(out.int8(12), groups.scope);
-          } else if (message instanceof Shared shared) {
-            standing(out.int8(13), shared.standing).varint(shared.groups.size());
-            for (Group group : shared.groups) {
-              set(out, group.set);
-              out.varint(group.keys).varint(group.bytes);
-            }
-          } else if (message instanceof SharedRoots shared) {
-            standing(out.int8(14), shared.standing).varint(shared.roots.size());
-            shared.roots.forEach(its -> set(out, its.set).int64(its.root));
-          } else {
-            throw new AssertionError("unhandled message " + message);
-          }
-        }
-
-        @Override
-        public RepairMessage read(ByteReader in) {
-          in.expectVersion(VERSION, "repair message");
-          int kind = in.uint8();
-          return switch (kind) {
-            case 1 -> new Root(scope(in));
-            case 2 -> new Children(scope(in), in.uint8(), numbers(in));
-            case 3, 15 -> new Leaves(scope(in), numbers(in), kind == 15);
-            case 4 -> new Fetch(scope(in), keys(in));
-            case 5 -> new Push(scope(in), cells(in));
-            case 6 -> new Summary(standing(in), in.int64());
-            case 7 -> new Hashes(hashes(in));
-            case 8, 16 -> versions(in, kind == 16);
-            case 9 -> new Cells(cells(in));
-            case 10 -> new Taken();
-            case 11 -> new Elsewhere(in.varint());
-            case 12 -> new Groups(scope(in));
-            case 13 -> new Shared(standing(in), groups(in));
-            case 14 -> new SharedRoots(standing(in), roots(in));
-            default -> throw in.malformed("message kind " + kind);
-          };
-        }
-
-        private ByteWriter standing(ByteWriter out, Standing standing) {
-          return out.bool(standing.serving).bool(standing.used).int64(standing.floor);
-        }
-
-        private Standing standing(ByteReader in) {
-          return new Standing(in.bool(), in.bool(), in.int64());
-        }
-
-        private List<Group> groups(ByteReader in) {
-          List<Group> groups = new ArrayList<>();
-          for (int i = in.count(3, "groups"); i > 0; i--) {
-            groups.add(new Group(set(in), in.varint(), in.varint()));
-          }
-          return groups;
-        }
-
-        private List<SetRoot> roots(ByteReader in) {
-          List<SetRoot> roots = new ArrayList<>();
-          for (int i = in.count(1 + Long.BYTES, "roots"); i > 0; i--) {
-            roots.add(new SetRoot(set(in), in.int64()));
-          }
-          return roots;
-        }
-
-        private void scope(ByteWriter out, Scope scope) {
-          set(out.varint(scope.epoch), scope.set);
-        }
-
-        private ByteWriter set(ByteWriter out, List<NodeId> set) {
-          out.varint(set.size());
-          set.forEach(node -> out.text(node.value()));
-          return out;
-        }
-
-        private Scope scope(ByteReader in) {
-          return new Scope(in.varint(), set(in));
-        }
-
-        private List<NodeId> set(ByteReader in) {
-          List<NodeId> set = new ArrayList<>();
-          for (int i = in.count(2, "nodes"); i > 0; i--) {
-            String node = in.text(64, "node");
-            try {
-              set.add(NodeId.of(node));
-            } catch (IllegalArgumentException e) {
-              throw in.malformed(e.getMessage());
-            }
-          }
-          return List.copyOf(set);
-        }
-
-        private void numbers(ByteWriter out, List<Integer> numbers) {
-          out.varint(numbers.size());
-          numbers.forEach(out::varint);
-        }
-
-        private List<Integer> numbers(ByteReader in) {
-          List<Integer> numbers = new ArrayList<>();
-          for (int i = in.count(1, "indexes"); i > 0; i--) {
-            numbers.add(in.varint(Integer.MAX_VALUE, "index"));
-          }
-          return numbers;
-        }
-
-        private void cells(ByteWriter out, List<Held> cells) {
-          out.varint(cells.size());
-          cells.forEach(held -> held.cell.write(out.block(held.key.bytes())));
-        }
-
-        private List<Held> cells(ByteReader in) {
-          List<Held> cells = new ArrayList<>();
-          for (int i = in.count(20, "cells"); i > 0; i--) {
-            Key key = new Key(in.block());
-            cells.add(new Held(key, Cell.read(in, MAX_VALUE_BYTES)));
-          }
-          return cells;
-        }
-
-        private List<Key> keys(ByteReader in) {
-          List<Key> keys = new ArrayList<>();
-          for (int i = in.count(1, "keys"); i > 0; i--) {
-            keys.add(new Key(in.block()));
-          }
-          return keys;
-        }
-
-        private long[] hashes(ByteReader in) {
-          long[] hashes = new long[in.count(Long.BYTES, "hashes")];
-          for (int i = 0; i < hashes.length; i++) {
-            hashes[i] = in.int64();
-          }
-          return hashes;
-        }
-
-        private Versions versions(ByteReader in, boolean withSizes) {
-          List<Version> versions = new ArrayList<>();
-          for (int i = in.count(19, "versions"); i > 0; i--) {
-            Key key = new Key(in.block());
-            Tag tag = Tag.CODEC.read(in);
-            int bytes = withSizes ? in.varint(2 * MAX_VALUE_BYTES, "size") : 0;
-            versions.add(new Version(key, tag, bytes));
-          }
-          return new Versions(versions, withSizes);
-        }
-      };
+  private static Codec<RepairMessage> describe() {
+    int maxValueBytes = 64 << 20;
+    Codec<Scope> scope = record(lookup(), Scope.class, VARLONG, NODES);
+    Codec<Standing> standing = record(lookup(), Standing.class, BOOL, BOOL, INT64);
+    Codec<List<Integer>> indexes = list("indexes", 1, VARINT);
+    Codec<Key> key = mapped(BLOCK, Key::new, Key::bytes);
+    Codec<Cell> cell = field((out, held) -> held.write(out), in -> Cell.read(in, maxValueBytes));
+    Codec<List<Held>> cells = list("cells", 20, record(lookup(), Held.class, key, cell));
+    Codec<Group> group = record(lookup(), Group.class, NODES, VARLONG, VARLONG);
+    Codec<SetRoot> root = record(lookup(), SetRoot.class, NODES, INT64);
+    Codec<Version> unsized = record(lookup(), Version.class, key, Tag.CODEC, implied(0));
+    Codec<Version> sized =
+        record(lookup(), Version.class, key, Tag.CODEC, varint(2 * maxValueBytes, "size"));
+    return Formats.<RepairMessage>messages(lookup(), 1, "repair message")
+        .kind(1, Root.class, scope)
+        .kind(2, Children.class, scope, UINT8, indexes)
+        .kindIf(15, Leaves.class, Leaves::withSizes, scope, indexes, implied(true))
+        .kind(3, Leaves.class, scope, indexes, implied(false))
+        .kind(4, Fetch.class, scope, list("keys", 1, key))
+        .kind(5, Push.class, scope, cells)
+        .kind(6, Summary.class, standing, INT64)
+        .kind(7, Hashes.class, LONGS)
+        .kindIf(16, Versions.class, Versions::withSizes, list("versions", 19, sized), implied(true))
+        .kind(8, Versions.class, list("versions", 19, unsized), implied(false))
+        .kind(9, Cells.class, cells)
+        .kind(10, Taken.class)
+        .kind(11, Elsewhere.class, VARLONG)
+        .kind(12, Groups.class, scope)
+        .kind(13, Shared.class, standing, list("groups", 3, group))
+        .kind(14, SharedRoots.class, standing, list("roots", 1 + Long.BYTES, root));
+  }
 }

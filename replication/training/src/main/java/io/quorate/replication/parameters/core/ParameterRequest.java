@@ -1,8 +1,19 @@
 package io.quorate.replication.parameters.core;
 
+import static io.quorate.core.codec.format.Formats.FLOAT64;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.LONGS;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.VARINT;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.field;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.codec.format.Formats;
 import java.util.function.Consumer;
 
 /**
@@ -67,46 +78,35 @@ public sealed interface ParameterRequest {
    */
   record Scan(SnapshotId snapshot, int table, int slot, long from) implements ParameterRequest {}
 
+  /** The format without the limits of a job, which {@link #decode} adds. */
+  Codec<ParameterRequest> FORMAT = describe();
+
+  private static Codec<ParameterRequest> describe() {
+    Codec<SnapshotId> snapshot = SnapshotId.FORMAT;
+    Codec<ByteReader> rest =
+        field(
+            (out, slots) -> out.bytes(slots.array(), slots.position(), slots.remaining()),
+            in -> {
+              int length = in.remaining();
+              return new ByteReader(in.array(), in.skip(length), length);
+            });
+    return Formats.<ParameterRequest>messages(lookup(), VERSION, "parameter question")
+        .kind(0, Hello.class, TEXT, RowServerStatus.FORMAT)
+        .kind(1, Fetch.class, INT64, VARLONG, VARINT, LONGS)
+        .kind(2, Add.class, INT64, VARLONG, VARLONG, VARINT, FLOAT64, rest)
+        .kind(3, Copy.class, INT64, VARLONG, VARINT, VARINT)
+        .kind(4, Snapshot.class, snapshot, INT64, VARLONG)
+        .kind(5, Look.class, snapshot, VARINT, LONGS)
+        .kind(6, Renew.class, snapshot, snapshot, VARINT, LONGS)
+        .kind(7, Ping.class)
+        .kind(8, Describe.class, snapshot)
+        .kind(9, GaveUp.class, TEXT)
+        .kind(10, Put.class, INT64, VARLONG, VARINT, LONGS, RowFloatCodec.FLOATS)
+        .kind(11, Scan.class, snapshot, VARINT, VARINT, INT64);
+  }
+
   default byte[] encode() {
-    if (this instanceof Add add) {
-      return add.slots().array();
-    }
-    ByteWriter out = new ByteWriter(1_024).int8(VERSION);
-    if (this instanceof Hello hello) {
-      out.int8(0).text(hello.description());
-      hello.status().write(out);
-    } else if (this instanceof Fetch fetch) {
-      out.int8(1).int64(fetch.term()).varint(fetch.step()).varint(fetch.table());
-      writeKeys(out, fetch.keys());
-    } else if (this instanceof Copy copy) {
-      out.int8(3).int64(copy.term()).varint(copy.epoch()).varint(copy.slot()).varint(copy.from());
-    } else if (this instanceof Snapshot snapshot) {
-      snapshot.snapshot().write(out.int8(4));
-      out.int64(snapshot.ticket()).varint(snapshot.epoch());
-    } else if (this instanceof Look look) {
-      look.snapshot().write(out.int8(5));
-      writeKeys(out.varint(look.table()), look.keys());
-    } else if (this instanceof Renew renew) {
-      renew.from().write(out.int8(6));
-      renew.to().write(out);
-      writeKeys(out.varint(renew.table()), renew.keys());
-    } else if (this instanceof Ping) {
-      out.int8(7);
-    } else if (this instanceof Describe describe) {
-      describe.snapshot().write(out.int8(8));
-    } else if (this instanceof GaveUp gaveUp) {
-      out.int8(9).text(gaveUp.reason());
-    } else if (this instanceof Put put) {
-      out.int8(10).int64(put.term()).varint(put.step()).varint(put.table());
-      writeKeys(out, put.keys());
-      RowFloatCodec.write(put.values(), out);
-    } else if (this instanceof Scan scan) {
-      scan.snapshot().write(out.int8(11));
-      out.varint(scan.table()).varint(scan.slot()).int64(scan.from());
-    } else {
-      throw new AssertionError("unhandled question " + this);
-    }
-    return out.toByteArray();
+    return this instanceof Add add ? add.slots().array() : FORMAT.encode(this);
   }
 
   /**
@@ -132,75 +132,33 @@ public sealed interface ParameterRequest {
     return new Add(term, epoch, step, shard, weight, in);
   }
 
-  static void writeKeys(ByteWriter out, long[] keys) {
-    out.varint(keys.length);
-    for (long key : keys) {
-      out.int64(key);
-    }
-  }
-
-  static long[] readKeys(ByteReader in) {
-    long[] keys = new long[in.count(Long.BYTES, "keys")];
-    for (int i = 0; i < keys.length; i++) {
-      keys[i] = in.int64();
-    }
-    return keys;
-  }
-
   /**
    * Decodes a question; the slots of an {@link Add} are not copied.
    *
    * @throws MalformedException if the bytes are not a question
    */
   static ParameterRequest decode(byte[] bytes, ParameterJobSettings job) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "parameter question");
-    int kind = in.uint8();
-    int last = Math.max(0, job.tables() - 1);
-    ParameterRequest question =
-        switch (kind) {
-          case 0 -> new Hello(in.text(), RowServerStatus.read(in));
-          case 1 -> new Fetch(in.int64(), in.varint(), in.varint(last, "table"), readKeys(in));
-          case 2 ->
-              new Add(
-                  in.int64(),
-                  in.varint(),
-                  in.varint(),
-                  in.varint(job.shards - 1, "shard"),
-                  in.float64(),
-                  in);
-          case 3 ->
-              new Copy(
-                  in.int64(),
-                  in.varint(),
-                  in.varint(job.slots - 1, "slot"),
-                  in.varint(Integer.MAX_VALUE, "from"));
-          case 4 -> new Snapshot(SnapshotId.read(in), in.int64(), in.varint());
-          case 5 -> new Look(SnapshotId.read(in), in.varint(last, "table"), readKeys(in));
-          case 6 ->
-              new Renew(
-                  SnapshotId.read(in), SnapshotId.read(in), in.varint(last, "table"), readKeys(in));
-          case 7 -> new Ping();
-          case 8 -> new Describe(SnapshotId.read(in));
-          case 9 -> new GaveUp(in.text());
-          case 10 ->
-              new Put(
-                  in.int64(),
-                  in.varint(),
-                  in.varint(last, "table"),
-                  readKeys(in),
-                  RowFloatCodec.read(in));
-          case 11 ->
-              new Scan(
-                  SnapshotId.read(in),
-                  in.varint(last, "table"),
-                  in.varint(job.slots - 1, "slot"),
-                  in.int64());
-          default -> throw in.malformed("a question of kind " + kind);
-        };
-    if (!(question instanceof Add)) {
-      in.expectEnd();
+    ParameterRequest question = FORMAT.decode(bytes);
+    int tables = Math.max(1, job.tables());
+    switch (question) {
+      case Fetch fetch -> requireBelow(tables, "table", fetch.table());
+      case Add add -> requireBelow(job.shards, "shard", add.shard());
+      case Copy copy -> requireBelow(job.slots, "slot", copy.slot());
+      case Look look -> requireBelow(tables, "table", look.table());
+      case Renew renew -> requireBelow(tables, "table", renew.table());
+      case Put put -> requireBelow(tables, "table", put.table());
+      case Scan scan -> {
+        requireBelow(tables, "table", scan.table());
+        requireBelow(job.slots, "slot", scan.slot());
+      }
+      case Hello _, Snapshot _, Ping _, Describe _, GaveUp _ -> {}
     }
     return question;
+  }
+
+  private static void requireBelow(int limit, String what, int value) {
+    if (value >= limit) {
+      throw new MalformedException(what + " must be below " + limit + ", was " + value);
+    }
   }
 }

@@ -1,7 +1,18 @@
 package io.quorate.replication.parameters.core;
 
-import io.quorate.core.codec.ByteReader;
+import static io.quorate.core.codec.format.Formats.BITS;
+import static io.quorate.core.codec.format.Formats.BLOCK;
+import static io.quorate.core.codec.format.Formats.BOOL;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.LONGS;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.VARINT;
+import static io.quorate.core.codec.format.Formats.field;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.format.Formats;
 import java.nio.FloatBuffer;
 import java.util.BitSet;
 
@@ -64,37 +75,31 @@ public sealed interface ParameterResponse {
   record Scanned(long[] keys, float[] values, boolean last, long next)
       implements ParameterResponse {}
 
+  Codec<ParameterResponse> FORMAT = describe();
+
+  private static Codec<ParameterResponse> describe() {
+    // The message of these values begins with the version and the kind.
+    Codec<Values> values =
+        field(
+            (out, rows) -> out.bytes(rows.message(), 2, rows.message().length - 2),
+            in -> new Values(in.array(), RowFloatCodec.next(in)));
+    return Formats.<ParameterResponse>messages(
+            lookup(), ParameterRequest.VERSION, "parameter answer")
+        .kind(0, Planned.class, SlotAssignmentPlan.FORMAT)
+        .kindAs(1, Values.class, values)
+        .kind(2, Taken.class)
+        .kind(3, Later.class, TEXT)
+        .kind(4, Refused.class, TEXT)
+        .kind(5, Part.class, VARINT, BLOCK)
+        .kind(6, Written.class, BITS)
+        .kind(7, Over.class)
+        .kind(8, Renewed.class, BITS, RowFloatCodec.FLOATS)
+        .kind(9, Described.class, TEXT, TEXT)
+        .kind(10, Scanned.class, LONGS, RowFloatCodec.FLOATS, BOOL, INT64);
+  }
+
   default byte[] encode() {
-    if (this instanceof Values values) {
-      return values.message();
-    }
-    ByteWriter out = new ByteWriter().int8(ParameterRequest.VERSION);
-    if (this instanceof Planned planned) {
-      planned.plan().write(out.int8(0));
-    } else if (this instanceof Taken) {
-      out.int8(2);
-    } else if (this instanceof Later later) {
-      out.int8(3).text(later.reason());
-    } else if (this instanceof Refused refused) {
-      out.int8(4).text(refused.reason());
-    } else if (this instanceof Part part) {
-      out.int8(5).varint(part.total()).block(part.bytes());
-    } else if (this instanceof Written written) {
-      out.int8(6).block(written.slots().toByteArray());
-    } else if (this instanceof Over) {
-      out.int8(7);
-    } else if (this instanceof Renewed renewed) {
-      RowFloatCodec.write(renewed.floats(), out.int8(8).block(renewed.changed().toByteArray()));
-    } else if (this instanceof Described described) {
-      out.int8(9).text(described.layout()).text(described.problem());
-    } else if (this instanceof Scanned scanned) {
-      ParameterRequest.writeKeys(out.int8(10), scanned.keys());
-      RowFloatCodec.write(scanned.values(), out);
-      out.bool(scanned.last()).int64(scanned.next());
-    } else {
-      throw new AssertionError("unhandled answer " + this);
-    }
-    return out.finish();
+    return this instanceof Values values ? values.message() : FORMAT.encode(this);
   }
 
   /**
@@ -103,27 +108,6 @@ public sealed interface ParameterResponse {
    * @throws io.quorate.core.codec.MalformedException if the bytes are not an answer
    */
   static ParameterResponse decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(ParameterRequest.VERSION, "parameter answer");
-    int kind = in.uint8();
-    ParameterResponse answer =
-        switch (kind) {
-          case 0 -> new Planned(SlotAssignmentPlan.read(in));
-          case 1 -> new Values(bytes, RowFloatCodec.next(in));
-          case 2 -> new Taken();
-          case 3 -> new Later(in.text());
-          case 4 -> new Refused(in.text());
-          case 5 -> new Part(in.varint(Integer.MAX_VALUE, "total"), in.block());
-          case 6 -> new Written(BitSet.valueOf(in.block()));
-          case 7 -> new Over();
-          case 8 -> new Renewed(BitSet.valueOf(in.block()), RowFloatCodec.read(in));
-          case 9 -> new Described(in.text(), in.text());
-          case 10 ->
-              new Scanned(
-                  ParameterRequest.readKeys(in), RowFloatCodec.read(in), in.bool(), in.int64());
-          default -> throw in.malformed("an answer of kind " + kind);
-        };
-    in.expectEnd();
-    return answer;
+    return FORMAT.decode(bytes);
   }
 }

@@ -1,7 +1,10 @@
 package io.quorate.replication.parameters.core;
 
+import static io.quorate.core.codec.format.Formats.field;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
@@ -12,6 +15,9 @@ import java.nio.FloatBuffer;
  * fraction of the time.
  */
 public final class RowFloatCodec {
+  /** The number of floats, then the floats. */
+  static final Codec<float[]> FLOATS = field(RowFloatCodec::write, RowFloatCodec::read);
+
   private RowFloatCodec() {}
 
   /** A view of {@code count} floats in the message from {@code at} on, for reading or writing. */
@@ -21,8 +27,7 @@ public final class RowFloatCodec {
         .asFloatBuffer();
   }
 
-  /** Writes the number of floats, then the floats. */
-  static void write(float[] floats, ByteWriter out) {
+  private static void write(ByteWriter out, float[] floats) {
     int at = out.varint(floats.length).reserve(Float.BYTES * floats.length);
     in(out.array(), at, floats.length).put(floats);
   }
@@ -33,8 +38,7 @@ public final class RowFloatCodec {
     return in(in.array(), in.skip(Float.BYTES * count), count);
   }
 
-  /** Reads floats written by {@link #write}. */
-  static float[] read(ByteReader in) {
+  private static float[] read(ByteReader in) {
     FloatBuffer found = next(in);
     float[] floats = new float[found.remaining()];
     found.get(floats);

@@ -1,7 +1,15 @@
 package io.quorate.replication.parameters.core;
 
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import static io.quorate.core.codec.format.Formats.BITS;
+import static io.quorate.core.codec.format.Formats.BLOCK;
+import static io.quorate.core.codec.format.Formats.BOOL;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.sortedMap;
+import static java.lang.invoke.MethodHandles.lookup;
+
+import io.quorate.core.codec.Codec;
 import java.util.BitSet;
 import java.util.Map;
 import java.util.TreeMap;
@@ -30,29 +38,11 @@ public record RowServerStatus(
   public static final RowServerStatus ASKING =
       new RowServerStatus(false, false, -1, 0, 0, new BitSet(), new TreeMap<>(), new byte[0]);
 
-  void write(ByteWriter out) {
-    out.bool(serves).bool(leaving).int64(term).int64(ticket).varint(epoch);
-    out.block(complete.toByteArray());
-    out.varint(snapshots.size());
-    snapshots.forEach((snapshot, slots) -> {
-      snapshot.write(out);
-      out.block(slots.toByteArray());
-    });
-    out.block(placement);
-  }
+  static final Codec<RowServerStatus> FORMAT = describe();
 
-  static RowServerStatus read(ByteReader in) {
-    final boolean serves = in.bool();
-    final boolean leaving = in.bool();
-    final long term = in.int64();
-    final long ticket = in.int64();
-    final long epoch = in.varint();
-    final BitSet complete = BitSet.valueOf(in.block());
-    Map<SnapshotId, BitSet> snapshots = new TreeMap<>();
-    for (int left = in.count(2 * Long.BYTES + Integer.BYTES, "cuts"); left > 0; left--) {
-      snapshots.put(SnapshotId.read(in), BitSet.valueOf(in.block()));
-    }
-    return new RowServerStatus(
-        serves, leaving, term, ticket, epoch, complete, snapshots, in.block());
+  private static Codec<RowServerStatus> describe() {
+    Codec<?> snapshots = sortedMap("snapshots", SnapshotId.BYTES, SnapshotId.FORMAT, BITS);
+    return record(
+        lookup(), RowServerStatus.class, BOOL, BOOL, INT64, INT64, VARLONG, BITS, snapshots, BLOCK);
   }
 }

@@ -1,8 +1,21 @@
 package io.quorate.replication.parameters.core;
 
+import static io.quorate.core.codec.format.Formats.BITS;
+import static io.quorate.core.codec.format.Formats.BLOCK;
+import static io.quorate.core.codec.format.Formats.BOOL;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.VARINT;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.field;
+import static io.quorate.core.codec.format.Formats.list;
+import static io.quorate.core.codec.format.Formats.record;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.partitioning.Partitioner;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -64,6 +77,25 @@ public record SlotAssignmentPlan(
           new BitSet(),
           List.of());
 
+  static final Codec<SlotAssignmentPlan> FORMAT =
+      record(
+          lookup(),
+          SlotAssignmentPlan.class,
+          INT64,
+          INT64,
+          BOOL,
+          BOOL,
+          SnapshotId.FORMAT,
+          SnapshotId.FORMAT,
+          SnapshotId.FORMAT,
+          list("snapshots", SnapshotId.BYTES, SnapshotId.FORMAT),
+          VARINT,
+          TEXT,
+          BLOCK,
+          VARLONG,
+          BITS,
+          field(SlotAssignmentPlan::writeSources, SlotAssignmentPlan::readSources));
+
   /** The placement; empty if there is none yet. */
   public Optional<Partitioner<NodeId>> owners() {
     return placement.length == 0
@@ -76,15 +108,8 @@ public record SlotAssignmentPlan(
     return snapshot.equals(published) || snapshot.equals(previous);
   }
 
-  void write(ByteWriter out) {
-    out.int64(term).int64(ticket).bool(running).bool(settled);
-    base.write(out);
-    published.write(out);
-    previous.write(out);
-    out.varint(kept.size());
-    kept.forEach(snapshot -> snapshot.write(out));
-    out.varint(snapshotEvery).text(problem).block(placement);
-    out.varint(since).block(gained.toByteArray());
+  /** Writes each node once, and then for each slot the number of its node, or 0. */
+  private static void writeSources(ByteWriter out, List<Optional<NodeId>> sources) {
     TreeMap<NodeId, Integer> numbers = new TreeMap<>();
     sources.forEach(source -> source.ifPresent(node -> numbers.put(node, 0)));
     out.varint(numbers.size());
@@ -97,23 +122,7 @@ public record SlotAssignmentPlan(
     sources.forEach(source -> out.varint(source.map(numbers::get).orElse(0)));
   }
 
-  static SlotAssignmentPlan read(ByteReader in) {
-    final long term = in.int64();
-    final long ticket = in.int64();
-    final boolean running = in.bool();
-    final boolean settled = in.bool();
-    final SnapshotId base = SnapshotId.read(in);
-    final SnapshotId published = SnapshotId.read(in);
-    final SnapshotId previous = SnapshotId.read(in);
-    List<SnapshotId> kept = new ArrayList<>();
-    for (int left = in.count(2 * Long.BYTES + Integer.BYTES, "cuts"); left > 0; left--) {
-      kept.add(SnapshotId.read(in));
-    }
-    final int snapshotEvery = in.varint(Integer.MAX_VALUE, "cutEvery");
-    final String problem = in.text();
-    final byte[] placement = in.block();
-    final long since = in.varint();
-    final BitSet gained = BitSet.valueOf(in.block());
+  private static List<Optional<NodeId>> readSources(ByteReader in) {
     List<Optional<NodeId>> nodes = new ArrayList<>(List.of(Optional.empty()));
     for (int left = in.count(1, "nodes"); left > 0; left--) {
       nodes.add(Optional.of(NodeId.of(in.text())));
@@ -122,20 +131,6 @@ public record SlotAssignmentPlan(
     for (int left = in.count(1, "slots"); left > 0; left--) {
       sources.add(nodes.get(in.varint(nodes.size() - 1, "node")));
     }
-    return new SlotAssignmentPlan(
-        term,
-        ticket,
-        running,
-        settled,
-        base,
-        published,
-        previous,
-        kept,
-        snapshotEvery,
-        problem,
-        placement,
-        since,
-        gained,
-        sources);
+    return sources;
   }
 }

@@ -1,7 +1,11 @@
 package io.quorate.replication.parameters.core;
 
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import static io.quorate.core.codec.format.Formats.INT32;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.record;
+import static java.lang.invoke.MethodHandles.lookup;
+
+import io.quorate.core.codec.Codec;
 import java.util.Comparator;
 
 /**
@@ -16,6 +20,9 @@ public record SnapshotId(long term, long step, int again) implements Comparable<
   /** The state before the first step of a job, which need not be stored. */
   public static final SnapshotId BEGIN = new SnapshotId(0, 0, 0);
 
+  static final int BYTES = 2 * Long.BYTES + Integer.BYTES;
+  static final Codec<SnapshotId> FORMAT = record(lookup(), SnapshotId.class, INT64, INT64, INT32);
+
   private static final Comparator<SnapshotId> ORDER =
       Comparator.comparingLong(SnapshotId::term)
           .thenComparingLong(SnapshotId::step)
@@ -24,14 +31,6 @@ public record SnapshotId(long term, long step, int again) implements Comparable<
   @Override
   public int compareTo(SnapshotId other) {
     return ORDER.compare(this, other);
-  }
-
-  void write(ByteWriter out) {
-    out.int64(term).int64(step).int32(again);
-  }
-
-  static SnapshotId read(ByteReader in) {
-    return new SnapshotId(in.int64(), in.int64(), in.int32());
   }
 
   /** The format for file names and for the metadata of checkpoints. */
