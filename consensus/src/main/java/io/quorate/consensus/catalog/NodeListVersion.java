@@ -1,8 +1,14 @@
 package io.quorate.consensus.catalog;
 
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.field;
+import static io.quorate.core.codec.format.Formats.list;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.versioned;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import java.util.Collection;
 import java.util.Collections;
@@ -37,38 +43,11 @@ public record NodeListVersion(
   /** The key of a request to the leader for the first list. */
   public static final String REQUEST = "request";
 
-  private static final int VERSION = 1;
-
   /**
    * {@code int8 version | varint number | varint nodes | texts | varint components | texts | text
    * problem}.
    */
-  public static final Codec<NodeListVersion> CODEC =
-      new Codec<>() {
-        @Override
-        public void write(ByteWriter out, NodeListVersion listing) {
-          out.int8(VERSION).varint(listing.number).varint(listing.nodes.size());
-          listing.nodes.forEach(node -> out.text(node.value()));
-          out.varint(listing.components.size());
-          listing.components.forEach(out::text);
-          out.text(listing.problem);
-        }
-
-        @Override
-        public NodeListVersion read(ByteReader in) {
-          in.expectVersion(VERSION, "membership");
-          long number = in.varint();
-          SortedSet<NodeId> nodes = new TreeSet<>();
-          for (int count = in.count(2, "nodes"); count > 0; count--) {
-            nodes.add(NodeId.of(in.text()));
-          }
-          SortedSet<String> components = new TreeSet<>();
-          for (int count = in.count(1, "components"); count > 0; count--) {
-            components.add(in.text());
-          }
-          return new NodeListVersion(number, nodes, components, in.text());
-        }
-      };
+  public static final Codec<NodeListVersion> CODEC = describe();
 
   public NodeListVersion {
     nodes = Collections.unmodifiableSortedSet(new TreeSet<>(nodes));
@@ -90,5 +69,19 @@ public record NodeListVersion(
   /** Returns whether the components called {@code names} use version {@code least} or later. */
   public boolean covers(long least, Collection<String> names) {
     return number >= least && components.containsAll(names);
+  }
+
+  private static Codec<NodeListVersion> describe() {
+    Codec<NodeId> node = field((out, id) -> out.text(id.value()), in -> NodeId.of(in.text()));
+    Codec<?> nodes = sorted(list("nodes", 2, node));
+    Codec<?> components = sorted(list("components", 1, TEXT));
+    return versioned(
+        1, "membership", record(lookup(), NodeListVersion.class, VARLONG, nodes, components, TEXT));
+  }
+
+  private static <T> Codec<SortedSet<T>> sorted(Codec<List<T>> elements) {
+    return field(
+        (out, set) -> elements.write(out, List.copyOf(set)),
+        in -> new TreeSet<T>(elements.read(in)));
   }
 }

@@ -1,7 +1,10 @@
 package io.quorate.models;
 
+import static io.quorate.core.codec.format.Formats.field;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.models.core.OutcomeSpread;
 import io.quorate.models.core.OutcomeTally;
 import java.util.ArrayList;
@@ -24,9 +27,12 @@ final class OutcomeTallyCodec {
   /** Keeps the arithmetic of periods from overflowing. */
   private static final long MAX_SECONDS = 1L << 55;
 
+  static final Codec<OutcomeTally> FORMAT =
+      field(OutcomeTallyCodec::writeTally, OutcomeTallyCodec::read);
+
   private OutcomeTallyCodec() {}
 
-  static void write(ByteWriter out, OutcomeTally tally) {
+  private static void writeTally(ByteWriter out, OutcomeTally tally) {
     out.varint(tally.cells().size());
     long endSeconds = 0;
     for (var entry : tally.cells().entrySet()) {
@@ -47,7 +53,7 @@ final class OutcomeTallyCodec {
     }
   }
 
-  static OutcomeTally read(ByteReader in) {
+  private static OutcomeTally read(ByteReader in) {
     SortedMap<OutcomeTally.Cell, OutcomeTally.Sum> cells = new TreeMap<>();
     long endSeconds = 0;
     for (int left = in.count(12, "cells"); left > 0; left--) {

@@ -47,7 +47,7 @@ final class RolloutCodec {
         out,
         entry.probation(),
         probation -> {
-          probation.trial().write(out);
+          TrialId.FORMAT.write(out, probation.trial());
           writeOptions(out, probation.options());
           out.bool(probation.tried()).text(probation.proven());
         });
@@ -77,7 +77,8 @@ final class RolloutCodec {
     }
     return whole.withProbation(
         RegistryListCodec.readOptional(
-            in, () -> new Probation(TrialId.read(in), readOptions(in), in.bool(), in.text())));
+            in,
+            () -> new Probation(TrialId.FORMAT.read(in), readOptions(in), in.bool(), in.text())));
   }
 
   private static void writeOptions(ByteWriter out, ReleaseOptions options) {

@@ -1,7 +1,14 @@
 package io.quorate.models;
 
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.sortedMap;
+import static io.quorate.core.codec.format.Formats.versioned;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.models.core.OutcomeJudge;
 import io.quorate.models.core.OutcomeTally;
 import io.quorate.models.core.TrialId;
@@ -23,7 +30,18 @@ import java.util.TreeMap;
  */
 record StoredOutcomes(
     TrialId trial, long updatedSeconds, OutcomeTally tally, SortedMap<Long, Upload> senders) {
-  private static final int VERSION = 1;
+  private static final Codec<Upload> UPLOAD = record(lookup(), Upload.class, VARLONG, VARLONG);
+  private static final Codec<StoredOutcomes> FORMAT =
+      versioned(
+          1,
+          "outcomes of a trial",
+          record(
+              lookup(),
+              StoredOutcomes.class,
+              TrialId.FORMAT,
+              VARLONG,
+              OutcomeTallyCodec.FORMAT,
+              sortedMap("senders", 10, INT64, UPLOAD)));
 
   /** The time for which a silent sender is remembered. */
   private static final long MEMORY_SECONDS = 86_400;
@@ -78,24 +96,10 @@ record StoredOutcomes(
   }
 
   byte[] encode() {
-    ByteWriter out = new ByteWriter().int8(VERSION);
-    trial.write(out);
-    OutcomeTallyCodec.write(out.varint(updatedSeconds), tally);
-    out.varint(senders.size());
-    senders.forEach((id, last) -> out.int64(id).varint(last.sequence).varint(last.wallSeconds));
-    return out.toByteArray();
+    return FORMAT.encode(this);
   }
 
   static StoredOutcomes decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "outcomes of a trial");
-    TrialId trial = TrialId.read(in);
-    long updatedSeconds = in.varint();
-    OutcomeTally tally = OutcomeTallyCodec.read(in);
-    SortedMap<Long, Upload> senders = new TreeMap<>();
-    for (int left = in.count(10, "senders"); left > 0; left--) {
-      senders.put(in.int64(), new Upload(in.varint(), in.varint()));
-    }
-    return new StoredOutcomes(trial, updatedSeconds, tally, senders);
+    return FORMAT.read(new ByteReader(bytes));
   }
 }

@@ -1,12 +1,19 @@
 package io.quorate.replication.checkpoint;
 
+import static io.quorate.core.codec.format.Formats.BOOL;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.list;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.versioned;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.AgreedValue;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
@@ -42,7 +49,10 @@ import org.slf4j.LoggerFactory;
  */
 final class DeletionRecord implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(DeletionRecord.class);
-  private static final int VERSION = 1;
+  private static final Codec<Tombstone> TOMBSTONE =
+      record(lookup(), Tombstone.class, CheckpointMessage.ID, INT64, BOOL);
+  private static final Codec<List<Tombstone>> FORMAT =
+      versioned(1, "record of deleted checkpoints", list("tombstones", Long.BYTES, TOMBSTONE));
 
   /** A record with twice as many tombstones is pruned down to these newest ones. */
   static final int KEPT_TOMBSTONES = 1_000;
@@ -413,23 +423,11 @@ final class DeletionRecord implements AutoCloseable {
   }
 
   static byte[] encode(List<Tombstone> tombstones) {
-    ByteWriter out = new ByteWriter().int8(VERSION).varint(tombstones.size());
-    for (Tombstone tombstone : tombstones) {
-      CheckpointMessage.ID.write(out, tombstone.id);
-      out.int64(tombstone.savedAtMillis).bool(tombstone.isExact);
-    }
-    return out.toByteArray();
+    return FORMAT.encode(tombstones);
   }
 
   static List<Tombstone> decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "record of deleted checkpoints");
-    List<Tombstone> tombstones = new ArrayList<>();
-    for (int left = in.count(Long.BYTES, "tombstones"); left > 0; left--) {
-      tombstones.add(new Tombstone(CheckpointMessage.ID.read(in), in.int64(), in.bool()));
-    }
-    in.expectEnd();
-    return List.copyOf(tombstones);
+    return List.copyOf(FORMAT.decode(bytes));
   }
 
   @Override

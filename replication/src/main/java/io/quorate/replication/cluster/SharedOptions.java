@@ -1,10 +1,17 @@
 package io.quorate.replication.cluster;
 
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.sortedMap;
+import static io.quorate.core.codec.format.Formats.versioned;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.AgreedValue;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
 import io.quorate.core.maintenance.StoreDefinition;
@@ -31,7 +38,11 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
   /** The option of a store that a restore has created, and no application has opened. */
   public static final String RESTORED = "restored";
 
-  private static final int VERSION = 1;
+  private static final Codec<SharedOptions> FORMAT =
+      versioned(
+          1,
+          "options of a store",
+          record(lookup(), SharedOptions.class, TEXT, sortedMap("options", 9, TEXT, INT64)));
   private static final StepRetryRule INSISTING =
       StepRetryRule.pausing(200_000_000L, 30_000_000_000L);
 
@@ -75,20 +86,11 @@ public record SharedOptions(String directory, SortedMap<String, Long> numbers) {
   }
 
   public byte[] encode() {
-    ByteWriter out = new ByteWriter().int8(VERSION).text(directory).varint(numbers.size());
-    numbers.forEach((name, value) -> out.text(name).int64(value));
-    return out.toByteArray();
+    return FORMAT.encode(this);
   }
 
   public static SharedOptions decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "options of a store");
-    String directory = in.text();
-    SortedMap<String, Long> numbers = new TreeMap<>();
-    for (int left = in.count(9, "options"); left > 0; left--) {
-      numbers.put(in.text(), in.int64());
-    }
-    return new SharedOptions(directory, numbers);
+    return FORMAT.read(new ByteReader(bytes));
   }
 
   /** Stores these options in the background, until that succeeds or {@code scope} closes. */

@@ -1,10 +1,11 @@
 package io.quorate.replication.cluster;
 
+import static io.quorate.core.codec.format.Formats.NODES;
+
 import io.quorate.core.NodeId;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -21,15 +22,7 @@ public final class StoreNodeListCodec {
   }
 
   public static List<NodeId> read(ByteReader in) {
-    List<NodeId> nodes = new ArrayList<>();
-    for (int left = in.count(2, "nodes"); left > 0; left--) {
-      try {
-        nodes.add(NodeId.of(in.text(64, "node")));
-      } catch (IllegalArgumentException e) {
-        throw in.malformed(e.getMessage());
-      }
-    }
-    return List.copyOf(nodes);
+    return List.copyOf(NODES.read(in));
   }
 
   /** The names of {@code nodes}. */

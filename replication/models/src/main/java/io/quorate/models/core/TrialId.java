@@ -1,7 +1,11 @@
 package io.quorate.models.core;
 
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.record;
+import static java.lang.invoke.MethodHandles.lookup;
+
+import io.quorate.core.codec.Codec;
 
 /**
  * Identifies the comparison of two versions of a model, from the first wave to the end of
@@ -11,11 +15,5 @@ import io.quorate.core.codec.ByteWriter;
  * @param stable the version that it is compared with; empty for the first version of a model
  */
 public record TrialId(long release, String version, String stable) {
-  public void write(ByteWriter out) {
-    out.varint(release).text(version).text(stable);
-  }
-
-  public static TrialId read(ByteReader in) {
-    return new TrialId(in.varint(), in.text(), in.text());
-  }
+  public static final Codec<TrialId> FORMAT = record(lookup(), TrialId.class, VARLONG, TEXT, TEXT);
 }

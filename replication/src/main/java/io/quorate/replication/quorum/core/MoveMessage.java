@@ -1,11 +1,15 @@
 package io.quorate.replication.quorum.core;
 
-import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import static io.quorate.core.codec.format.Formats.NODES;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.field;
+import static io.quorate.core.codec.format.Formats.list;
+import static io.quorate.core.codec.format.Formats.record;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.format.Formats;
 import io.quorate.replication.quorum.MoveProgress;
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -41,68 +45,28 @@ public sealed interface MoveMessage {
       implements MoveMessage {}
 
   /** The table above. */
-  Codec<MoveMessage> CODEC =
-      new Codec<>() {
-        private static final int VERSION = 1;
-        private static final int MAX_PROBLEM_BYTES = 4_096;
+  Codec<MoveMessage> CODEC = describe();
 
-        @Override
-        public void write(ByteWriter out, MoveMessage message) {
-          out.int8(VERSION);
-          if (message instanceof Ask ask) {
-            out.int8(1).varint(ask.epoch);
-          } else if (message instanceof Report report) {
-            int flags =
-                (report.received ? 1 : 0) | (report.serving ? 2 : 0) | (report.writable ? 4 : 0);
-            out.int8(2).varint(report.epoch).int8(flags).text(report.problem);
-            out.varint(report.ranges.size());
-            report.ranges.forEach(range -> range(out, range));
-          } else {
-            throw new AssertionError("unhandled message " + message);
-          }
-        }
-
-        private void range(ByteWriter out, MoveProgress.Range range) {
-          out.varint(range.replicas().size());
-          range.replicas().forEach(node -> out.text(node.value()));
-          out.varint(range.keys()).varint(range.keysInAll());
-          out.varint(range.bytes()).varint(range.bytesInAll());
-        }
-
-        @Override
-        public MoveMessage read(ByteReader in) {
-          in.expectVersion(VERSION, "move message");
-          int kind = in.uint8();
-          return switch (kind) {
-            case 1 -> new Ask(in.varint());
-            case 2 -> report(in);
-            default -> throw in.malformed("message kind " + kind);
-          };
-        }
-
-        private Report report(ByteReader in) {
-          long epoch = in.varint();
-          int flags = in.uint8();
-          String problem = in.text(MAX_PROBLEM_BYTES, "problem");
-          List<MoveProgress.Range> ranges = new ArrayList<>();
-          for (int i = in.count(5, "ranges"); i > 0; i--) {
-            ranges.add(range(in));
-          }
-          return new Report(
-              epoch, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, problem, ranges);
-        }
-
-        private MoveProgress.Range range(ByteReader in) {
-          List<NodeId> nodes = new ArrayList<>();
-          for (int i = in.count(2, "nodes"); i > 0; i--) {
-            String node = in.text(64, "node");
-            try {
-              nodes.add(NodeId.of(node));
-            } catch (IllegalArgumentException e) {
-              throw in.malformed(e.getMessage());
-            }
-          }
-          return new MoveProgress.Range(nodes, in.varint(), in.varint(), in.varint(), in.varint());
-        }
-      };
+  private static Codec<MoveMessage> describe() {
+    Codec<MoveProgress.Range> range =
+        record(lookup(), MoveProgress.Range.class, NODES, VARLONG, VARLONG, VARLONG, VARLONG);
+    Codec<List<MoveProgress.Range>> ranges = list("ranges", 5, range);
+    Codec<Report> report =
+        field(
+            (out, its) -> {
+              int flags = (its.received ? 1 : 0) | (its.serving ? 2 : 0) | (its.writable ? 4 : 0);
+              ranges.write(out.varint(its.epoch).int8(flags).text(its.problem), its.ranges);
+            },
+            in -> {
+              long epoch = in.varint();
+              int flags = in.uint8();
+              String problem = in.text(4_096, "problem");
+              List<MoveProgress.Range> all = ranges.read(in);
+              return new Report(
+                  epoch, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, problem, all);
+            });
+    return Formats.<MoveMessage>messages(lookup(), 1, "move message")
+        .kind(1, Ask.class, VARLONG)
+        .kindAs(2, Report.class, report);
+  }
 }

@@ -1,9 +1,21 @@
 package io.quorate.replication.training.core;
 
+import static io.quorate.core.codec.format.Formats.BOOL;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.NODES;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.mapped;
+import static io.quorate.core.codec.format.Formats.optional;
+import static io.quorate.core.codec.format.Formats.record;
+import static java.lang.invoke.MethodHandles.lookup;
+
+import io.quorate.core.NodeId;
 import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.util.List;
@@ -25,6 +37,18 @@ import java.util.Optional;
 public final class JobStateCodec {
   private static final int VERSION = 1;
 
+  static final Codec<JobState.Plan> PLAN =
+      record(lookup(), JobState.Plan.class, VARLONG, INT64, TEXT);
+
+  private static final Codec<Optional<NodeId>> ONE_NODE =
+      mapped(NODES, nodes -> nodes.stream().findFirst(), node -> node.stream().toList());
+  private static final Codec<JobState.Master> MASTER =
+      record(lookup(), JobState.Master.class, INT64, ONE_NODE, TEXT, BOOL);
+  private static final Codec<CheckpointId> ID =
+      mapped(TEXT, CheckpointId::parse, CheckpointId::toString);
+  private static final Codec<Optional<JobState.Saved>> SAVED =
+      optional(record(lookup(), JobState.Saved.class, ID, VARLONG, NODES));
+
   private JobStateCodec() {}
 
   public static JobRecord encode(JobState state) {
@@ -36,22 +60,12 @@ public final class JobStateCodec {
   }
 
   private static void write(ByteWriter out, JobState state) {
-    out.varint(state.attempt())
-        .varint(state.plan().run())
-        .int64(state.plan().steps())
-        .text(state.plan().settings());
+    PLAN.write(out.varint(state.attempt()), state.plan());
     StoreNodeListCodec.write(out, state.nodes().participants());
     StoreNodeListCodec.write(out, state.nodes().retired());
     StoreNodeListCodec.write(out, List.of());
-    StoreNodeListCodec.write(
-        out.int64(state.master().term()), state.master().node().stream().toList());
-    out.text(state.master().store()).bool(state.master().tables());
-    out.bool(state.checkpoint().isPresent());
-    state
-        .checkpoint()
-        .ifPresent(saved ->
-            StoreNodeListCodec.write(
-                out.text(saved.id().toString()).varint(saved.step()), saved.holders()));
+    MASTER.write(out, state.master());
+    SAVED.write(out, state.checkpoint());
     out.text(state.note());
   }
 
@@ -72,11 +86,10 @@ public final class JobStateCodec {
     return new JobState(
         in.varint(),
         phase,
-        new JobState.Plan(in.varint(), in.int64(), in.text()),
+        PLAN.read(in),
         readNodes(in),
-        new JobState.Master(
-            in.int64(), StoreNodeListCodec.read(in).stream().findFirst(), in.text(), in.bool()),
-        in.bool() ? Optional.of(readSaved(in)) : Optional.empty(),
+        MASTER.read(in),
+        SAVED.read(in),
         in.text(),
         latest && in.bool()
             ? Optional.of(read(in, in.bool() ? Phase.SUCCEEDED : Phase.FAILED, false))
@@ -88,14 +101,5 @@ public final class JobStateCodec {
         new JobState.Nodes(StoreNodeListCodec.read(in), StoreNodeListCodec.read(in));
     StoreNodeListCodec.read(in);
     return nodes;
-  }
-
-  private static JobState.Saved readSaved(ByteReader in) {
-    try {
-      return new JobState.Saved(
-          CheckpointId.parse(in.text()), in.varint(), StoreNodeListCodec.read(in));
-    } catch (IllegalArgumentException e) {
-      throw in.malformed(e.getMessage());
-    }
   }
 }

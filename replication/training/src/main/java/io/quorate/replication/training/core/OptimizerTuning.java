@@ -1,7 +1,12 @@
 package io.quorate.replication.training.core;
 
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import static io.quorate.core.codec.format.Formats.FLOAT64;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.versioned;
+import static java.lang.invoke.MethodHandles.lookup;
+
+import io.quorate.core.codec.Codec;
 import io.quorate.replication.training.Optimizer;
 
 /**
@@ -18,7 +23,13 @@ import io.quorate.replication.training.Optimizer;
  */
 public record OptimizerTuning(double rateFactor, long optimizerStart) {
   public static final OptimizerTuning NONE = new OptimizerTuning(1, 0);
-  private static final int VERSION = 1;
+
+  /** The fields without the version, as they are in messages. */
+  static final Codec<OptimizerTuning> FIELDS =
+      record(lookup(), OptimizerTuning.class, FLOAT64, INT64);
+
+  private static final Codec<OptimizerTuning> FORMAT =
+      versioned(1, "tuning of the optimizer", FIELDS);
 
   public Optimizer applyTo(Optimizer optimizer) {
     Optimizer scaled = rateFactor == 1 ? optimizer : optimizer.withRateFactor(rateFactor);
@@ -26,14 +37,10 @@ public record OptimizerTuning(double rateFactor, long optimizerStart) {
   }
 
   public byte[] encode() {
-    return new ByteWriter().int8(VERSION).float64(rateFactor).int64(optimizerStart).toByteArray();
+    return FORMAT.encode(this);
   }
 
   public static OptimizerTuning decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "tuning of the optimizer");
-    OptimizerTuning tuning = new OptimizerTuning(in.float64(), in.int64());
-    in.expectEnd();
-    return tuning;
+    return FORMAT.decode(bytes);
   }
 }

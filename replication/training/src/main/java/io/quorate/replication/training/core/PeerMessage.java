@@ -1,16 +1,10 @@
 package io.quorate.replication.training.core;
 
-import static io.quorate.replication.training.core.TrainingMessage.block;
-import static io.quorate.replication.training.core.TrainingMessage.number;
-
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.core.ShardSumTree.Subtree;
 import io.quorate.replication.training.core.TrainingMessage.Work;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Supplier;
 
 /**
  * The messages for replicas, for the handover of residuals and for short steps, in the format of
@@ -27,10 +21,9 @@ public sealed interface PeerMessage extends TrainingMessage
         PeerMessage.Next,
         PeerMessage.Supplied,
         PeerMessage.Data {
-  long term();
+  int EXCHANGE = 35;
 
-  /** Writes the kind and the fields. */
-  void write(ByteWriter out);
+  long term();
 
   /**
    * Worker to master: the host and port at which other workers reach this one.
@@ -38,12 +31,7 @@ public sealed interface PeerMessage extends TrainingMessage
    * @param replicates true if the job allows replicas. A master of 0.3.0 refuses such an offer, and
    *     then adds all gradients itself
    */
-  record Offer(long term, String address, boolean replicates) implements PeerMessage {
-    @Override
-    public void write(ByteWriter out) {
-      out.int8(replicates ? 31 : 18).int64(term).text(address);
-    }
-  }
+  record Offer(long term, String address, boolean replicates) implements PeerMessage {}
 
   /** Worker to master: a gradient is ready. After {@link Taken}, the worker adds it to its sums. */
   record Ready(Work work, long round, double lossSum, double weight, int crc)
@@ -52,24 +40,10 @@ public sealed interface PeerMessage extends TrainingMessage
     public long term() {
       return work.term();
     }
-
-    @Override
-    public void write(ByteWriter out) {
-      work.write(out.int8(33));
-      out.varint(round).float64(lossSum).float64(weight).int32(crc);
-    }
   }
 
   /** One attempt to take a step among the workers. */
-  record Round(long term, long step, long number) {
-    ByteWriter write(ByteWriter out) {
-      return out.int64(term).varint(step).varint(number);
-    }
-
-    static Round read(ByteReader in) {
-      return new Round(in.int64(), in.varint(), in.varint());
-    }
-  }
+  record Round(long term, long step, long number) {}
 
   /** A request to a worker. */
   sealed interface OfRound extends PeerMessage {
@@ -82,15 +56,7 @@ public sealed interface PeerMessage extends TrainingMessage
   }
 
   /** A worker and its address. */
-  record Member(NodeId id, String address) {
-    void write(ByteWriter out) {
-      out.text(id.value()).text(address);
-    }
-
-    static Member read(ByteReader in) {
-      return new Member(NodeId.of(in.text()), in.text());
-    }
-  }
+  record Member(NodeId id, String address) {}
 
   /**
    * Master to member: all gradients are ready. The member answers once it has the whole sum.
@@ -98,14 +64,7 @@ public sealed interface PeerMessage extends TrainingMessage
    * @param members the workers that have gradients. Member m of n owns the segments m, m + n, ...
    * @param length the entries of each segment but the last
    */
-  record Roster(Round round, List<Member> members, int length) implements OfRound {
-    @Override
-    public void write(ByteWriter out) {
-      round.write(out.int8(34)).varint(members.size());
-      members.forEach(member -> member.write(out));
-      out.varint(length);
-    }
-  }
+  record Roster(Round round, List<Member> members, int length) implements OfRound {}
 
   /**
    * To the owner of a segment, which answers with the segment's sum over all shards.
@@ -119,14 +78,10 @@ public sealed interface PeerMessage extends TrainingMessage
       implements OfRound {
     /** Writes all but the floats, which follow. */
     public ByteWriter writeHead(ByteWriter out) {
-      round.write(out.int8(35)).int32(segment).bool(wantsTotal).varint(subtrees.size());
+      TrainingMessageCodec.ROUND.write(out.int8(EXCHANGE), round);
+      out.int32(segment).bool(wantsTotal).varint(subtrees.size());
       subtrees.forEach(subtree -> out.varint(subtree.from()).varint(subtree.to()));
       return out.varint(floats.length());
-    }
-
-    @Override
-    public void write(ByteWriter out) {
-      writeHead(out).bytes(floats.array(), floats.from(), floats.length());
     }
   }
 
@@ -139,30 +94,13 @@ public sealed interface PeerMessage extends TrainingMessage
    * @param optimizer its settings in this step; empty for a user's optimizer
    */
   record Commit(Round round, double weight, int slots, int checksum, ByteArraySlice optimizer)
-      implements OfRound {
-    @Override
-    public void write(ByteWriter out) {
-      round.write(out.int8(36)).float64(weight).varint(slots).int32(checksum);
-      out.varint(optimizer.length()).bytes(optimizer.array(), optimizer.from(), optimizer.length());
-    }
-  }
+      implements OfRound {}
 
   /** Worker to master: the worker stops, and asks which residuals to hand over. */
-  record Leaving(long term) implements PeerMessage {
-    @Override
-    public void write(ByteWriter out) {
-      out.int8(25).int64(term);
-    }
-  }
+  record Leaving(long term) implements PeerMessage {}
 
   /** The answer to {@link Leaving}: one {@linkplain Work#handover upload} for each residual. */
-  record Handover(long term, List<Work> residuals) implements PeerMessage {
-    @Override
-    public void write(ByteWriter out) {
-      out.int8(26).int64(term).varint(residuals.size());
-      residuals.forEach(work -> work.write(out));
-    }
-  }
+  record Handover(long term, List<Work> residuals) implements PeerMessage {}
 
   /**
    * Worker to master, right behind the result of {@code done}: a {@link Poll} that does not wait
@@ -173,11 +111,6 @@ public sealed interface PeerMessage extends TrainingMessage
     public long term() {
       return done.term();
     }
-
-    @Override
-    public void write(ByteWriter out) {
-      done.write(out.int8(27));
-    }
   }
 
   /** Master to worker: a task without a round, and the parameters of a small model. */
@@ -185,14 +118,6 @@ public sealed interface PeerMessage extends TrainingMessage
     @Override
     public long term() {
       return task.work().term();
-    }
-
-    @Override
-    public void write(ByteWriter out) {
-      task.work().write(out.int8(28));
-      out.varint(task.version()).bool(task.checkpoint()).bool(task.exact());
-      out.varint(parameters.length());
-      out.bytes(parameters.array(), parameters.from(), parameters.length());
     }
   }
 
@@ -205,47 +130,5 @@ public sealed interface PeerMessage extends TrainingMessage
     public long term() {
       return -1;
     }
-
-    @Override
-    public void write(ByteWriter out) {
-      out.int8(30).text(description);
-    }
-  }
-
-  /** Reads the fields of a message of this kind. */
-  static PeerMessage read(int kind, ByteReader in) {
-    try {
-      return switch (kind) {
-        case 18, 31 -> new Offer(in.int64(), in.text(), kind == 31);
-        case 25 -> new Leaving(in.int64());
-        case 26 -> new Handover(in.int64(), list(in, () -> Work.read(in)));
-        case 27 -> new Next(Work.read(in));
-        case 28 ->
-            new Supplied(
-                new Task(Work.read(in), in.varint(), in.bool(), in.bool(), 0, false), block(in));
-        case 30 -> new Data(in.text(MAX_TEXT_BYTES, "description"));
-        case 33 -> new Ready(Work.read(in), in.varint(), in.float64(), in.float64(), in.int32());
-        case 34 -> new Roster(Round.read(in), list(in, () -> Member.read(in)), number(in));
-        case 35 ->
-            new Exchange(
-                Round.read(in),
-                in.int32(),
-                in.bool(),
-                list(in, () -> new Subtree(number(in), number(in))),
-                block(in));
-        case 36 -> new Commit(Round.read(in), in.float64(), number(in), in.int32(), block(in));
-        default -> ReplicaMessage.read(kind, in);
-      };
-    } catch (IllegalArgumentException e) {
-      throw in.malformed(e.getMessage());
-    }
-  }
-
-  static <T> List<T> list(ByteReader in, Supplier<T> element) {
-    List<T> list = new ArrayList<>();
-    for (int left = in.count(1, "elements"); left > 0; left--) {
-      list.add(element.get());
-    }
-    return list;
   }
 }

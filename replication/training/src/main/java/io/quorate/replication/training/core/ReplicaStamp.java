@@ -1,8 +1,5 @@
 package io.quorate.replication.training.core;
 
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
-
 /**
  * The identity of a replica's state. Replicas with equal stamps have equal states, even if two
  * masters have committed the same step with different bits.
@@ -20,15 +17,5 @@ public record ReplicaStamp(long attempt, long step, long round, OptimizerTuning 
   /** Returns whether a master may continue from this state instead of {@code other}. */
   public boolean mayReplace(ReplicaStamp other) {
     return attempt == other.attempt && step >= other.step && tuning.equals(other.tuning);
-  }
-
-  ByteWriter write(ByteWriter out) {
-    out.varint(attempt).varint(step).varint(round);
-    return out.float64(tuning.rateFactor()).int64(tuning.optimizerStart());
-  }
-
-  static ReplicaStamp read(ByteReader in) {
-    return new ReplicaStamp(
-        in.varint(), in.varint(), in.varint(), new OptimizerTuning(in.float64(), in.int64()));
   }
 }

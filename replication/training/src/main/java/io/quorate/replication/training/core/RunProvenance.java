@@ -1,7 +1,8 @@
 package io.quorate.replication.training.core;
 
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import static io.quorate.core.codec.format.Formats.versioned;
+
+import io.quorate.core.codec.Codec;
 import java.util.Collections;
 import java.util.Map;
 import java.util.TreeMap;
@@ -13,7 +14,8 @@ import java.util.TreeMap;
  */
 public record RunProvenance(Map<String, String> entries) {
   public static final RunProvenance NONE = new RunProvenance(new TreeMap<>());
-  private static final int VERSION = 1;
+  private static final Codec<Map<String, String>> FORMAT =
+      versioned(1, "lineage of a model", RunRecordCodec.TEXTS);
   private static final String PREPROCESSING = "preprocessing.";
 
   public RunProvenance {
@@ -45,16 +47,10 @@ public record RunProvenance(Map<String, String> entries) {
   }
 
   public byte[] encode() {
-    ByteWriter out = new ByteWriter().int8(VERSION);
-    RunRecordCodec.writeMap(out, entries);
-    return out.toByteArray();
+    return FORMAT.encode(entries);
   }
 
   public static RunProvenance decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "lineage of a model");
-    RunProvenance lineage = new RunProvenance(RunRecordCodec.readMap(in));
-    in.expectEnd();
-    return lineage;
+    return new RunProvenance(FORMAT.decode(bytes));
   }
 }

@@ -1,14 +1,23 @@
 package io.quorate.replication.training.core;
 
+import static io.quorate.core.codec.format.Formats.NODES;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.VARLONG;
+import static io.quorate.core.codec.format.Formats.field;
+import static io.quorate.core.codec.format.Formats.optional;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.sortedMap;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.replication.cluster.StoreNodeListCodec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 
 /**
  * The form of a {@link RunRecord} as an agreed value.
@@ -27,6 +36,18 @@ import java.util.TreeMap;
 public final class RunRecordCodec {
   private static final int VERSION = 1;
 
+  static final Codec<Map<String, String>> TEXTS = sortedMap("entries", 2, TEXT, TEXT);
+
+  private static final Codec<Optional<RunRecord.Decision>> DECISION =
+      optional(
+          record(
+              lookup(),
+              RunRecord.Decision.class,
+              VARLONG,
+              JobStateCodec.PLAN,
+              NODES,
+              optional(field(RunRecordCodec::writeInputs, RunRecordCodec::readInputs))));
+
   private RunRecordCodec() {}
 
   public static byte[] encode(RunRecord record) {
@@ -34,27 +55,13 @@ public final class RunRecordCodec {
     StoreNodeListCodec.write(out, record.nodes());
     StoreNodeListCodec.write(out, record.requests().stream().map(RunRecord.Request::node).toList());
     record.requests().forEach(request -> out.varint(request.run()).varint(request.after()));
-    out.bool(record.decision().isPresent());
-    record.decision().ifPresent(decision -> write(out, decision));
+    DECISION.write(out, record.decision());
     return out.toByteArray();
   }
 
-  private static void write(ByteWriter out, RunRecord.Decision decision) {
-    JobState.Plan plan = decision.plan();
-    out.varint(decision.attempt()).varint(plan.run()).int64(plan.steps()).text(plan.settings());
-    StoreNodeListCodec.write(out, decision.starters());
-    out.bool(decision.inputs().isPresent());
-    if (decision.inputs().isPresent()) {
-      RunInputs inputs = decision.inputs().get();
-      writeMap(out.text(inputs.data()), inputs.listing());
-      out.int64(inputs.stepsPerEpoch()).bool(inputs.preprocessing().isPresent());
-      inputs.preprocessing().ifPresent(values -> writeMap(out, values));
-    }
-  }
-
-  static void writeMap(ByteWriter out, Map<String, String> values) {
-    out.varint(values.size());
-    new TreeMap<>(values).forEach((key, value) -> out.text(key).text(value));
+  private static void writeInputs(ByteWriter out, RunInputs inputs) {
+    TEXTS.write(out.text(inputs.data()), inputs.listing());
+    optional(TEXTS).write(out.int64(inputs.stepsPerEpoch()), inputs.preprocessing());
   }
 
   /**
@@ -70,34 +77,12 @@ public final class RunRecordCodec {
     for (NodeId node : StoreNodeListCodec.read(in)) {
       requests.add(new RunRecord.Request(node, in.varint(), in.varint()));
     }
-    RunRecord record =
-        new RunRecord(
-            nodes, requests, in.bool() ? Optional.of(readDecision(in)) : Optional.empty());
+    RunRecord record = new RunRecord(nodes, requests, DECISION.read(in));
     in.expectEnd();
     return record;
   }
 
-  private static RunRecord.Decision readDecision(ByteReader in) {
-    return new RunRecord.Decision(
-        in.varint(),
-        new JobState.Plan(in.varint(), in.int64(), in.text()),
-        StoreNodeListCodec.read(in),
-        in.bool() ? Optional.of(readInputs(in)) : Optional.empty());
-  }
-
   private static RunInputs readInputs(ByteReader in) {
-    return new RunInputs(
-        in.text(),
-        readMap(in),
-        in.int64(),
-        in.bool() ? Optional.of(readMap(in)) : Optional.empty());
-  }
-
-  static Map<String, String> readMap(ByteReader in) {
-    Map<String, String> values = new TreeMap<>();
-    for (int left = in.count(2, "entries"); left > 0; left--) {
-      values.put(in.text(), in.text());
-    }
-    return values;
+    return new RunInputs(in.text(), TEXTS.read(in), in.int64(), optional(TEXTS).read(in));
   }
 }

@@ -1,6 +1,5 @@
 package io.quorate.replication.training.core;
 
-import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.TrainingOptions;
 import java.nio.ByteOrder;
@@ -13,7 +12,7 @@ import java.util.function.IntFunction;
  *
  * <pre>
  *  int8    version   2
- *  int8    kind      by the order below
+ *  int8    kind      as in TrainingMessageCodec
  *  fields            in the order of the record: varint for counts and numbers, int64 for terms and
  *                    bits, float64 for losses, blocks for bytes, text for text
  * </pre>
@@ -73,7 +72,14 @@ public sealed interface TrainingMessage
   }
 
   /** A part of a result of {@code total} bytes with this checksum: those from {@code from} on. */
-  record Part(Work work, int from, int total, double lossSum, double weight, int crc, ByteArraySlice content)
+  record Part(
+      Work work,
+      int from,
+      int total,
+      double lossSum,
+      double weight,
+      int crc,
+      ByteArraySlice content)
       implements TrainingMessage {
     /** This message in an array made for it. */
     public byte[] encode(IntFunction<byte[]> array) {
@@ -84,8 +90,7 @@ public sealed interface TrainingMessage
 
     /** Writes all but the content, which follows. */
     private void writeHead(ByteWriter out) {
-      out.int8(VERSION).int8(PART);
-      work.write(out);
+      TrainingMessageCodec.WORK.write(out.int8(VERSION).int8(PART), work);
       out.varint(from).varint(total).float64(lossSum).float64(weight).int32(crc);
       out.varint(content.length());
     }
@@ -177,19 +182,6 @@ public sealed interface TrainingMessage
     boolean isHandover() {
       return attempt == Integer.MAX_VALUE;
     }
-
-    void write(ByteWriter out) {
-      out.int64(term).varint(step).varint(shard).varint(attempt).varint(lane);
-    }
-
-    static Work read(ByteReader in) {
-      return new Work(
-          in.int64(),
-          in.varint(),
-          in.varint(Integer.MAX_VALUE, "shard"),
-          in.varint(Integer.MAX_VALUE, "attempt"),
-          in.varint(Integer.MAX_VALUE, "lane"));
-    }
   }
 
   int VERSION = 2;
@@ -197,62 +189,7 @@ public sealed interface TrainingMessage
   int FLOATS = 9;
 
   default byte[] encode() {
-    ByteWriter out = new ByteWriter();
-    if (this instanceof Part m) {
-      m.writeHead(out);
-      return write(m.content(), out).toByteArray();
-    }
-    out.int8(VERSION);
-    if (this instanceof Join m) {
-      out.int8(0).text(m.description()).varint(m.parameters());
-    } else if (this instanceof Poll m) {
-      out.int8(1).int64(m.term()).varint(m.lane());
-    } else if (this instanceof Fetch m) {
-      out.int8(m.order() == ByteOrder.BIG_ENDIAN ? 2 : 29);
-out.int64(m.term()).varint(m.version()).varint(m.vector());
-      out.varint(m.from()).varint(m.count());
-    } else if (this instanceof Busy m) {
-      out.int8(4);
-      m.work().write(out);
-    } else if (this instanceof Failed m) {
-      out.int8(5);
-      m.work().write(out);
-      out.text(m.reason());
-    } else if (this instanceof Welcome m) {
-      out.int8(6).int64(m.term());
-    } else if (this instanceof Task m) {
-      out.int8(m.round() > 0 ? 32 : m.exact() ? 17 : 7);
-      m.work().write(out);
-      out.varint(m.version()).bool(m.checkpoint());
-      if (m.round() > 0) {
-        out.varint(m.round()).bool(m.chained());
-      } else if (m.exact()) {
-        out.bool(true).varint(0);
-      }
-    } else if (this instanceof Idle) {
-      out.int8(8);
-    } else if (this instanceof Floats m) {
-      write(m.content(), out.int8(FLOATS).varint(m.content().length()));
-    } else if (this instanceof Taken) {
-      out.int8(10);
-    } else if (this instanceof Stale) {
-      out.int8(11);
-    } else if (this instanceof JoinAgain) {
-      out.int8(12);
-    } else if (this instanceof Finished) {
-      out.int8(13);
-    } else if (this instanceof Leave m) {
-      out.int8(15).int64(m.term());
-    } else if (this instanceof Rejected m) {
-      out.int8(14).text(m.reason());
-    } else if (this instanceof OtherData m) {
-      out.int8(16).text(m.reason());
-    } else if (this instanceof PeerMessage m) {
-      m.write(out);
-    } else {
-      throw new AssertionError("unhandled message " + this);
-    }
-    return out.toByteArray();
+    return TrainingMessageCodec.INSTANCE.encode(this);
   }
 
   private static byte[] join(ByteWriter head, ByteArraySlice content, IntFunction<byte[]> array) {
@@ -262,66 +199,12 @@ out.int64(m.term()).varint(m.version()).varint(m.vector());
     return message;
   }
 
-  private static ByteWriter write(ByteArraySlice content, ByteWriter out) {
-    return out.bytes(content.array(), content.from(), content.length());
-  }
-
-  static ByteArraySlice block(ByteReader in) {
-    int length = in.count(1, "bytes");
-    return new ByteArraySlice(in.array(), in.skip(length), length);
-  }
-
   /**
    * Reads a message; long contents are not copied.
    *
    * @throws io.quorate.core.codec.MalformedException if it is none
    */
   static TrainingMessage decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "training message");
-    TrainingMessage message = read(in);
-    in.expectEnd();
-    return message;
-  }
-
-  private static TrainingMessage read(ByteReader in) {
-    int kind = in.uint8();
-    return switch (kind) {
-      case 0 -> new Join(in.text(MAX_TEXT_BYTES, "description"), number(in));
-      case 1 -> new Poll(in.int64(), number(in));
-      case 2 -> new Fetch(in.int64(), in.varint(), number(in), number(in), number(in));
-      case PART ->
-          new Part(
-              Work.read(in),
-              number(in),
-              number(in),
-              in.float64(),
-              in.float64(),
-              in.int32(),
-              block(in));
-      case 4 -> new Busy(Work.read(in));
-      case 5 -> new Failed(Work.read(in), in.text(MAX_TEXT_BYTES, "reason"));
-      case 6 -> new Welcome(in.int64());
-      case 7 -> new Task(Work.read(in), in.varint(), in.bool());
-      case 8 -> new Idle();
-      case FLOATS -> new Floats(block(in));
-      case 10 -> new Taken();
-      case 11 -> new Stale();
-      case 12 -> new JoinAgain();
-      case 13 -> new Finished();
-      case 14 -> new Rejected(in.text(MAX_TEXT_BYTES, "reason"));
-      case 15 -> new Leave(in.int64());
-      case 16 -> new OtherData(in.text(MAX_TEXT_BYTES, "reason"));
-      case 17 -> new Task(Work.read(in), in.varint(), in.bool(), in.bool(), in.varint(), false);
-      case 32 -> new Task(Work.read(in), in.varint(), in.bool(), false, in.varint(), in.bool());
-      case 29 ->
-          new Fetch(
-              in.int64(), in.varint(), number(in), number(in), number(in), ByteOrder.LITTLE_ENDIAN);
-      default -> PeerMessage.read(kind, in);
-    };
-  }
-
-  static int number(ByteReader in) {
-    return in.varint(Integer.MAX_VALUE, "number");
+    return TrainingMessageCodec.INSTANCE.decode(bytes);
   }
 }

@@ -3,6 +3,7 @@ package io.quorate.replication.training.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.nio.ByteOrder;
@@ -53,8 +54,30 @@ class PeerMessageTest {
         new TrainingMessage.Fetch(1, 2, 0, 4, 5, ByteOrder.LITTLE_ENDIAN),
         "1d" + TERM + "02000405");
     all.put(new PeerMessage.Data("a=1"), "1e03613d31");
+    putMessagesOfWorkers(all, work, bytes);
     putMessagesOfReplicas(all, round, new PeerMessage.Member(NodeId.of("a"), address));
     return all;
+  }
+
+  private static void putMessagesOfWorkers(
+      Map<TrainingMessage, String> all, Work work, ByteArraySlice bytes) {
+    all.put(new TrainingMessage.Join("x", 7), "00017807");
+    all.put(new TrainingMessage.Poll(1, 5), "01" + TERM + "05");
+    all.put(
+        new TrainingMessage.Part(work, 6, 8, 0, 2, 7, bytes),
+        "03" + WORK + "0608" + "0000000000000000" + "4000000000000000" + "00000007020809");
+    all.put(new TrainingMessage.Busy(work), "04" + WORK);
+    all.put(new TrainingMessage.Failed(work, "x"), "05" + WORK + "0178");
+    all.put(new TrainingMessage.Welcome(1), "06" + TERM);
+    all.put(new TrainingMessage.Idle(), "08");
+    all.put(new TrainingMessage.Floats(bytes), "09020809");
+    all.put(new TrainingMessage.Taken(), "0a");
+    all.put(new TrainingMessage.Stale(), "0b");
+    all.put(new TrainingMessage.JoinAgain(), "0c");
+    all.put(new TrainingMessage.Finished(), "0d");
+    all.put(new TrainingMessage.Rejected("x"), "0e0178");
+    all.put(new TrainingMessage.Leave(1), "0f" + TERM);
+    all.put(new TrainingMessage.OtherData("x"), "100178");
   }
 
   private static void putMessagesOfReplicas(
@@ -92,6 +115,24 @@ class PeerMessageTest {
   }
 
   @Test
+  void heads_that_senders_write_themselves_have_the_same_bytes() {
+    ByteArraySlice bytes = ByteArraySlice.of(new byte[] {8, 9});
+    TrainingMessage.Part part =
+        new TrainingMessage.Part(new Work(1, 2, 3, 4, 5), 6, 8, 1, 2, 7, bytes);
+    PeerMessage.Exchange exchange =
+        new PeerMessage.Exchange(
+            new PeerMessage.Round(1, 2, 6),
+            7,
+            true,
+            List.of(new ShardSumTree.Subtree(2, 4)),
+            bytes);
+    ByteWriter head = exchange.writeHead(new ByteWriter().int8(TrainingMessage.VERSION));
+
+    assertThat(part.encode(byte[]::new)).isEqualTo(part.encode());
+    assertThat(head.int8(8).int8(9).toByteArray()).isEqualTo(exchange.encode());
+  }
+
+  @Test
   void each_message_has_its_bytes() {
     golden()
         .forEach((message, hex) -> {
@@ -104,7 +145,11 @@ class PeerMessageTest {
           }
         });
     for (Class<?> family :
-        List.of(PeerMessage.class, PeerMessage.OfRound.class, ReplicaMessage.class)) {
+        List.of(
+            TrainingMessage.class,
+            PeerMessage.class,
+            PeerMessage.OfRound.class,
+            ReplicaMessage.class)) {
       for (Class<?> kind : family.getPermittedSubclasses()) {
         assertThat(golden().keySet()).anyMatch(kind::isInstance);
       }
