@@ -247,27 +247,26 @@ final class ReconcilerAttempt {
   }
 
   private CompletableFuture<Void> perform(NodeListReconciler.Action action) {
-    if (action instanceof NodeListReconciler.Converge converge) {
-      return confirm()
-          .thenCompose(done -> converge(converge))
-          .thenRun(() -> converged.add(converge.component()));
-    } else if (action instanceof NodeListReconciler.Transfer transfer) {
-      return scope.call(() -> driver.transfer(transfer.nodes()));
-    } else if (action instanceof NodeListReconciler.Certify certify) {
-      return catalog
-          .map(own ->
-              CompletableFuture.allOf(
-                  own.prune(), FutureCombinators.each(certify.receipts(), own::recordIfAbsent)))
-          .orElse(CompletableFuture.allOf());
-    } else if (action instanceof NodeListReconciler.Write write) {
-      return catalog
-          .map(this::markRepaired)
-          .orElse(CompletableFuture.allOf())
-          .thenCompose(marked -> driver.write(list, write));
-    } else if (action instanceof NodeListReconciler.Hold hold) {
-      return fail(NodeListReconciler.CATALOG, hold.obstacle());
-    }
-    throw new AssertionError("unhandled action " + action);
+    return switch (action) {
+      case NodeListReconciler.Converge converge ->
+          confirm()
+              .thenCompose(done -> converge(converge))
+              .thenRun(() -> converged.add(converge.component()));
+      case NodeListReconciler.Transfer(SortedSet<NodeId> nodes) ->
+          scope.call(() -> driver.transfer(nodes));
+      case NodeListReconciler.Certify(List<RemovalReceipt> receipts) ->
+          catalog
+              .map(own ->
+                  CompletableFuture.allOf(
+                      own.prune(), FutureCombinators.each(receipts, own::recordIfAbsent)))
+              .orElse(CompletableFuture.allOf());
+      case NodeListReconciler.Write write ->
+          catalog
+              .map(this::markRepaired)
+              .orElse(CompletableFuture.allOf())
+              .thenCompose(marked -> driver.write(list, write));
+      case NodeListReconciler.Hold(String obstacle) -> fail(NodeListReconciler.CATALOG, obstacle);
+    };
   }
 
   private CompletableFuture<Void> confirm() {

@@ -138,14 +138,14 @@ final class StoreCandidacy implements Candidacy {
   }
 
   private void seen(StoreEvent<String, String> event) {
-    if (event instanceof StoreEvent.Put<String, String> put) {
-      leads(nodeOf(put.value()));
-    } else if (event instanceof StoreEvent.Deleted<String, String>) {
-      leads(Optional.empty());
-      // An operator may have deleted the value of this process.
-      LeaseHandoffWait.check(currentlyKept());
-    } else {
-      look();
+    switch (event) {
+      case StoreEvent.Put<String, String>(_, String value, _) -> leads(nodeOf(value));
+      case StoreEvent.Deleted<String, String> _ -> {
+        leads(Optional.empty());
+        // An operator may have deleted the value of this process.
+        LeaseHandoffWait.check(currentlyKept());
+      }
+      case StoreEvent.Gap<String, String> _, StoreEvent.Unreadable<String, String> _ -> look();
     }
   }
 

@@ -128,16 +128,13 @@ final class AgreedLayout implements Registration {
   }
 
   private String whyNone() {
-    Reading last = reading;
-    if (last instanceof Absent) {
-      return notFormed();
-    }
-    return "the layout of store "
-        + name
-        + " cannot be read: "
-        + (last instanceof Unreadable unreadable
-            ? unreadable.cause().getMessage()
-            : "the store with its item does not answer");
+    String unreadable = "the layout of store " + name + " cannot be read: ";
+    return switch (reading) {
+      case Absent() -> notFormed();
+      case Unreadable(Throwable cause) -> unreadable + cause.getMessage();
+      case Unanswered _, Current _, Outdated _, Replaced _ ->
+          unreadable + "the store with its item does not answer";
+    };
   }
 
   private String notFormed() {

@@ -109,9 +109,7 @@ final class ShardSubscription<K, V> implements StoreWatch {
 
   /** Queues the change of a value; locks of transactions do not count as changes. */
   void add(StoreEvent<byte[], byte[]> event) {
-    if (event instanceof StoreEvent.Put<byte[], byte[]> put && !ShardKeyFormat.isValue(put.key())
-        || event instanceof StoreEvent.Deleted<byte[], byte[]> deleted
-            && !ShardKeyFormat.isValue(deleted.key())) {
+    if (isInternal(event)) {
       return;
     }
     boolean idle;
@@ -126,12 +124,21 @@ final class ShardSubscription<K, V> implements StoreWatch {
     }
   }
 
+  private static boolean isInternal(StoreEvent<byte[], byte[]> event) {
+    return switch (event) {
+      case StoreEvent.Put<byte[], byte[]>(byte[] key, _, _) -> !ShardKeyFormat.isValue(key);
+      case StoreEvent.Deleted<byte[], byte[]>(byte[] key, _, _) -> !ShardKeyFormat.isValue(key);
+      case StoreEvent.Gap<byte[], byte[]> _, StoreEvent.Unreadable<byte[], byte[]> _ -> false;
+    };
+  }
+
   private static long bytesOf(StoreEvent<byte[], byte[]> event) {
-    if (event instanceof StoreEvent.Put<byte[], byte[]> put) {
-      return EVENT_BYTES + put.key().length + put.value().length;
-    }
-    return EVENT_BYTES
-        + (event instanceof StoreEvent.Deleted<byte[], byte[]> deleted ? deleted.key().length : 0);
+    return switch (event) {
+      case StoreEvent.Put<byte[], byte[]>(byte[] key, byte[] value, _) ->
+          EVENT_BYTES + key.length + value.length;
+      case StoreEvent.Deleted<byte[], byte[]>(byte[] key, _, _) -> EVENT_BYTES + key.length;
+      case StoreEvent.Gap<byte[], byte[]> _, StoreEvent.Unreadable<byte[], byte[]> _ -> EVENT_BYTES;
+    };
   }
 
   private void deliverLater() {

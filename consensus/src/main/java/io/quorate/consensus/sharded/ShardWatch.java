@@ -172,14 +172,13 @@ final class ShardWatch implements StoreWatch {
   }
 
   private static long indexOf(StoreEvent<byte[], byte[]> event) {
-    if (event instanceof StoreEvent.Put<byte[], byte[]> put) {
-      return put.version();
-    } else if (event instanceof StoreEvent.Deleted<byte[], byte[]> deleted) {
-      return deleted.version();
-    } else if (event instanceof StoreEvent.Gap<byte[], byte[]> gap) {
-      return gap.resumeIndex();
-    }
-    throw new AssertionError("unhandled event " + event);
+    return switch (event) {
+      case StoreEvent.Put<byte[], byte[]>(_, _, long version) -> version;
+      case StoreEvent.Deleted<byte[], byte[]>(_, long version, _) -> version;
+      case StoreEvent.Gap<byte[], byte[]>(long resumeIndex) -> resumeIndex;
+      case StoreEvent.Unreadable<byte[], byte[]> _ ->
+          throw new AssertionError("bytes are always readable: " + event);
+    };
   }
 
   /** Uses the client, which makes it follow a shard that has moved. */

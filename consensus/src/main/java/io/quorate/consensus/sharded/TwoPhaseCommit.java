@@ -236,22 +236,24 @@ final class TwoPhaseCommit {
 
   private CompletableFuture<Boolean> finish(Outcome outcome) {
     pessimisticLocks.heartbeat().close();
-    if (outcome instanceof Committed) {
-      // The decision has removed the locks of its shard.
-      locked.remove(home);
-      // The caller need not wait for this, since every reader would do it.
-      endAll(true).thenCompose(ended -> forget()).whenComplete(TwoPhaseCommit::ended);
-      return CompletableFuture.completedFuture(true);
-    } else if (outcome instanceof Conflict) {
-      rollBack();
-      return CompletableFuture.completedFuture(false);
-    } else if (outcome instanceof Failed failed) {
-      rollBack();
-      return CompletableFuture.failedFuture(failed.cause());
-    } else if (outcome instanceof InDoubt doubt) {
-      return CompletableFuture.failedFuture(doubt.cause());
-    }
-    throw new AssertionError("unhandled outcome " + outcome);
+    return switch (outcome) {
+      case Committed() -> {
+        // The decision has removed the locks of its shard.
+        locked.remove(home);
+        // The caller need not wait for this, since every reader would do it.
+        endAll(true).thenCompose(ended -> forget()).whenComplete(TwoPhaseCommit::ended);
+        yield CompletableFuture.completedFuture(true);
+      }
+      case Conflict() -> {
+        rollBack();
+        yield CompletableFuture.completedFuture(false);
+      }
+      case Failed(Throwable cause) -> {
+        rollBack();
+        yield CompletableFuture.failedFuture(cause);
+      }
+      case InDoubt(IndeterminateException cause) -> CompletableFuture.failedFuture(cause);
+    };
   }
 
   /** Removes all locks, after the writes if the transaction was committed. Never throws. */

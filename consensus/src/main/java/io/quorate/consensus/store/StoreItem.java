@@ -70,11 +70,11 @@ final class StoreItem<K, V> implements AgreedValue<V> {
   }
 
   private void tell(StoreEvent<K, V> event, Consumer<? super V> listener) {
-    if (event instanceof StoreEvent.Put<K, V> put) {
-      listener.accept(put.value());
-    } else if (event instanceof StoreEvent.Gap<K, V>) {
+    switch (event) {
+      case StoreEvent.Put<K, V>(_, V value, _) -> listener.accept(value);
       // Missed changes do not matter, except for the newest.
-      tellNewest(listener);
+      case StoreEvent.Gap<K, V> _ -> tellNewest(listener);
+      case StoreEvent.Deleted<K, V> _, StoreEvent.Unreadable<K, V> _ -> {}
     }
   }
 

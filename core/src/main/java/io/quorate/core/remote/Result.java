@@ -63,10 +63,10 @@ public sealed interface Result<A> {
    * @throws OperationException the failure of any other outcome
    */
   default A orThrow() {
-    if (this instanceof Unanswered<A> unanswered) {
-      throw unanswered.failure();
-    }
-    return ((Answered<A>) this).value();
+    return switch (this) {
+      case Answered<A>(A value) -> value;
+      case Unanswered<A> unanswered -> throw unanswered.failure();
+    };
   }
 
   /** Decodes or converts the answer. If {@code decoder} throws, the answer counts as malformed. */

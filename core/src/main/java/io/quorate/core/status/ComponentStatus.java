@@ -155,11 +155,19 @@ public record ComponentStatus(
 
   /** The number of keys on this node, if the component counts them. */
   public Optional<Long> keys() {
-    if (detail instanceof ComponentDetail.Quorum quorum) {
-      return Optional.of(quorum.keys());
-    }
-    return detail instanceof ComponentDetail.Eventual eventual
-        ? Optional.of(eventual.keys())
-        : Optional.empty();
+    return switch (detail) {
+      case ComponentDetail.Quorum quorum -> Optional.of(quorum.keys());
+      case ComponentDetail.Eventual(long keys) -> Optional.of(keys);
+      case ComponentDetail.None _,
+          ComponentDetail.Replica _,
+          ComponentDetail.Shards _,
+          ComponentDetail.Training _,
+          ComponentDetail.Membership _,
+          ComponentDetail.DailyJobs _,
+          ComponentDetail.Directory _,
+          ComponentDetail.Cluster _,
+          ComponentDetail.Topics _ ->
+          Optional.empty();
+    };
   }
 }

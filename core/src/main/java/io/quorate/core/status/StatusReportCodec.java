@@ -78,51 +78,45 @@ public final class StatusReportCodec {
   }
 
   private static ReportFields write(ComponentDetail detail, ReportFields out) {
-    if (detail instanceof ComponentDetail.Replica replica) {
-      return write(replica, out);
-    } else if (detail instanceof ComponentDetail.Quorum quorum) {
-      return out.put("fixed", quorum.fixed())
-          .put("partners", quorum.partners())
-          .put("moving", quorum.moving())
-          .put("receiving", quorum.receiving())
-          .put("lacksSources", quorum.lacksSources())
-          .put("keys", quorum.keys())
-          .put("hints", quorum.hints());
-    } else if (detail instanceof ComponentDetail.Topics topics) {
-      return out.put("missingGrants", topics.missingGrants());
-    } else if (detail instanceof ComponentDetail.Eventual eventual) {
-      return out.put("keys", eventual.keys());
-    } else if (detail instanceof ComponentDetail.Shards shards) {
-      return out.put("shards", shards.shards()).put("replicas", shards.replicas());
-    } else if (detail instanceof ComponentDetail.Training job) {
-      return out.put("left", ifSet(job.left()))
-          .put("awaitedRun", job.awaitedRun())
-          .put("requestedAfter", job.requestedAfter())
-          .put("requestedArguments", unlessEmpty(job.requestedArguments()))
-          .put("request", unlessEmpty(job.request()));
-    } else if (detail instanceof ComponentDetail.Membership list) {
-      return out.put("changing", list.changing())
-          .put("problem", list.problem())
-          .put("followers", list.followers());
-    } else if (detail instanceof ComponentDetail.DailyJobs jobs) {
-      return out.put("jobs", jobs.runs().stream().map(StatusReportCodec::write).toList());
-    } else if (detail instanceof ComponentDetail.Directory directory) {
-      return out.put("directory", directory.path());
-    } else if (detail instanceof ComponentDetail.Cluster cluster) {
-      return out.put("standing", cluster.standing())
-          .put("founders", cluster.initialMembers())
-          .put("lacksPeers", ifSet(cluster.lacksPeers()))
-          .put("opened", texts(cluster.opened()))
-          .put("awaited", texts(cluster.awaited()))
-          .put("pending", texts(cluster.pending()))
-          .put("catalog", encodeCatalog(cluster.catalog()))
-          .put("readUnanswered", ifSet(cluster.reads().unanswered()))
-          .put("readFailure", cluster.reads().failure())
-          .put("closed", write(cluster.closed()));
-    } else if (detail instanceof ComponentDetail.None) {
-      return out;
-    }
-    throw new AssertionError("unhandled detail " + detail);
+    return switch (detail) {
+      case ComponentDetail.Replica replica -> write(replica, out);
+      case ComponentDetail.Quorum quorum ->
+          out.put("fixed", quorum.fixed())
+              .put("partners", quorum.partners())
+              .put("moving", quorum.moving())
+              .put("receiving", quorum.receiving())
+              .put("lacksSources", quorum.lacksSources())
+              .put("keys", quorum.keys())
+              .put("hints", quorum.hints());
+      case ComponentDetail.Topics(List<String> missingGrants) ->
+          out.put("missingGrants", missingGrants);
+      case ComponentDetail.Eventual(long keys) -> out.put("keys", keys);
+      case ComponentDetail.Shards(long shards, long replicas) ->
+          out.put("shards", shards).put("replicas", replicas);
+      case ComponentDetail.Training job ->
+          out.put("left", ifSet(job.left()))
+              .put("awaitedRun", job.awaitedRun())
+              .put("requestedAfter", job.requestedAfter())
+              .put("requestedArguments", unlessEmpty(job.requestedArguments()))
+              .put("request", unlessEmpty(job.request()));
+      case ComponentDetail.Membership(boolean changing, String problem, List<String> followers) ->
+          out.put("changing", changing).put("problem", problem).put("followers", followers);
+      case ComponentDetail.DailyJobs(List<ComponentDetail.Run> runs) ->
+          out.put("jobs", runs.stream().map(StatusReportCodec::write).toList());
+      case ComponentDetail.Directory(String path) -> out.put("directory", path);
+      case ComponentDetail.Cluster cluster ->
+          out.put("standing", cluster.standing())
+              .put("founders", cluster.initialMembers())
+              .put("lacksPeers", ifSet(cluster.lacksPeers()))
+              .put("opened", texts(cluster.opened()))
+              .put("awaited", texts(cluster.awaited()))
+              .put("pending", texts(cluster.pending()))
+              .put("catalog", encodeCatalog(cluster.catalog()))
+              .put("readUnanswered", ifSet(cluster.reads().unanswered()))
+              .put("readFailure", cluster.reads().failure())
+              .put("closed", write(cluster.closed()));
+      case ComponentDetail.None() -> out;
+    };
   }
 
   private static ReportFields write(ComponentDetail.Replica replica, ReportFields out) {

@@ -56,15 +56,26 @@ final class FleetRequestHandler {
   }
 
   CompletableFuture<RegistryMessage> answer(NodeId from, RegistryMessage request) {
-    if (request instanceof RegistryMessage.Heartbeat beat) {
-      return hold(from, beat);
-    } else if (request instanceof RegistryMessage.Resolve resolve) {
-      return CompletableFuture.completedFuture(targets(from, resolve));
-    } else if (request instanceof RegistryMessage.Leave leave) {
-      leases.leave(from, leave.process());
-      return CompletableFuture.completedFuture(leave);
-    }
-    throw new RefusedException(request.getClass().getSimpleName() + " is no request");
+    return switch (request) {
+      case RegistryMessage.Heartbeat beat -> hold(from, beat);
+      case RegistryMessage.Resolve resolve ->
+          CompletableFuture.completedFuture(targets(from, resolve));
+      case RegistryMessage.Leave(long process) -> {
+        leases.leave(from, process);
+        yield CompletableFuture.completedFuture(request);
+      }
+      case RegistryMessage.Orders _,
+          RegistryMessage.Outcomes _,
+          RegistryMessage.Stored _,
+          RegistryMessage.Redirect _,
+          RegistryMessage.ReadCatalog _,
+          RegistryMessage.Page _,
+          RegistryMessage.ReadManifest _,
+          RegistryMessage.ReadChunk _,
+          RegistryMessage.Bytes _,
+          RegistryMessage.Targets _ ->
+          throw new RefusedException(request.getClass().getSimpleName() + " is no request");
+    };
   }
 
   private CompletableFuture<RegistryMessage> hold(NodeId from, RegistryMessage.Heartbeat beat) {

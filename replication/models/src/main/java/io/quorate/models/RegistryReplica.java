@@ -287,17 +287,27 @@ final class RegistryReplica {
 
   /** Answers the requests that every replica serves; empty for those that need the driver. */
   Optional<CompletableFuture<RegistryMessage>> answer(RegistryMessage request) {
-    if (request instanceof RegistryMessage.ReadCatalog read) {
-      return Optional.of(
-          CompletableFuture.completedFuture(context.copy().pageAfter(read.cursor())));
-    } else if (request instanceof RegistryMessage.ReadManifest read) {
-      return Optional.of(
-          CompletableFuture.completedFuture(
-              new RegistryMessage.Bytes(files.manifest(read.files()).encode().toByteArray())));
-    } else if (request instanceof RegistryMessage.ReadChunk read) {
-      return Optional.of(files.read(read).thenApply(RegistryMessage.Bytes::new));
-    }
-    return Optional.empty();
+    return switch (request) {
+      case RegistryMessage.ReadCatalog(RegistryMessage.Cursor after) ->
+          Optional.of(CompletableFuture.completedFuture(context.copy().pageAfter(after)));
+      case RegistryMessage.ReadManifest(String version) ->
+          Optional.of(
+              CompletableFuture.completedFuture(
+                  new RegistryMessage.Bytes(files.manifest(version).encode().toByteArray())));
+      case RegistryMessage.ReadChunk read ->
+          Optional.of(files.read(read).thenApply(RegistryMessage.Bytes::new));
+      case RegistryMessage.Heartbeat _,
+          RegistryMessage.Orders _,
+          RegistryMessage.Leave _,
+          RegistryMessage.Outcomes _,
+          RegistryMessage.Stored _,
+          RegistryMessage.Redirect _,
+          RegistryMessage.Page _,
+          RegistryMessage.Bytes _,
+          RegistryMessage.Resolve _,
+          RegistryMessage.Targets _ ->
+          Optional.empty();
+    };
   }
 
   /** Any thread: ends the lease, after the scope has closed. */

@@ -18,6 +18,7 @@ import io.quorate.models.core.ModelEntry;
 import io.quorate.models.core.Probation;
 import io.quorate.models.core.ReleaseCore;
 import io.quorate.models.core.ReplicaLeaseTable;
+import io.quorate.models.core.RolloutWave;
 import io.quorate.models.core.TrialDecision;
 import io.quorate.models.core.TrialId;
 import io.quorate.models.core.VersionRollout;
@@ -228,32 +229,30 @@ final class ReleaseDriver {
   }
 
   private static String stepOf(TrialDecision decision, ModelEntry next) {
-    if (decision instanceof TrialDecision.Widen) {
-      return "more replicas load it";
-    } else if (decision instanceof TrialDecision.Advance) {
-      return VersionRollout.text(next.release().map(VersionRollout::percent).orElse(100.0))
-          + " % of the users";
-    } else if (decision instanceof TrialDecision.Tried) {
-      return "it has answered calls";
-    }
-    return decision instanceof TrialDecision.Pass ? "probation passed" : "the trial has changed";
+    return switch (decision) {
+      case TrialDecision.Widen _ -> "more replicas load it";
+      case TrialDecision.Advance() ->
+          VersionRollout.text(next.release().map(VersionRollout::percent).orElse(100.0))
+              + " % of the users";
+      case TrialDecision.Tried() -> "it has answered calls";
+      case TrialDecision.Pass() -> "probation passed";
+      case TrialDecision.RollBack _, TrialDecision.Wait _ -> "the trial has changed";
+    };
   }
 
   private ModelEntry apply(ModelEntry entry, TrialId trial, TrialDecision decision) {
     long wallMillis = environment.clock().wallMillis();
-    if (decision instanceof TrialDecision.RollBack back) {
-      return entry.failed(trial, back.reason(), wallMillis);
-    } else if (decision instanceof TrialDecision.Widen widen) {
-      VersionRollout release = entry.release().orElseThrow();
-      return entry.withRelease(release.with(release.options(), widen.wave()));
-    } else if (decision instanceof TrialDecision.Advance) {
-      return entry.advanced(wallMillis);
-    } else if (decision instanceof TrialDecision.Tried) {
-      return entry.withProbation(entry.probation().map(Probation::asTried));
-    } else if (decision instanceof TrialDecision.Pass) {
-      return entry.withProbation(Optional.empty());
-    }
-    throw new AssertionError("unhandled decision " + decision);
+    return switch (decision) {
+      case TrialDecision.RollBack(String reason) -> entry.failed(trial, reason, wallMillis);
+      case TrialDecision.Widen(RolloutWave wave) -> {
+        VersionRollout release = entry.release().orElseThrow();
+        yield entry.withRelease(release.with(release.options(), wave));
+      }
+      case TrialDecision.Advance() -> entry.advanced(wallMillis);
+      case TrialDecision.Tried() -> entry.withProbation(entry.probation().map(Probation::asTried));
+      case TrialDecision.Pass() -> entry.withProbation(Optional.empty());
+      case TrialDecision.Wait _ -> throw new AssertionError("a wait changes no entry");
+    };
   }
 
   Optional<NodeId> elected() {

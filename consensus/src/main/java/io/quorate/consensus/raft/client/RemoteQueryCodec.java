@@ -43,14 +43,10 @@ public final class RemoteQueryCodec {
   private RemoteQueryCodec() {}
 
   public static void write(ByteWriter out, Read mode, byte[] question) {
-    if (mode instanceof Read.Linearizable linearizable) {
-      out.int8(linearizable.lease() ? LEASE : LINEARIZABLE);
-    } else if (mode instanceof Read.AtLeast atLeast) {
-      out.int8(AT_LEAST).varint(atLeast.index());
-    } else if (mode instanceof Read.Stale stale) {
-      out.int8(STALE).varint(Math.max(1, stale.bound().toMillis()));
-    } else {
-      throw new AssertionError("unhandled mode " + mode);
+    switch (mode) {
+      case Read.Linearizable(boolean lease) -> out.int8(lease ? LEASE : LINEARIZABLE);
+      case Read.AtLeast(long index) -> out.int8(AT_LEAST).varint(index);
+      case Read.Stale(Duration bound) -> out.int8(STALE).varint(Math.max(1, bound.toMillis()));
     }
     out.bytes(question);
   }

@@ -176,17 +176,20 @@ final class ConsumerGroupAdmin {
     Map<TopicPartition, Long> searched = new HashMap<>();
     for (TopicPartition each : ends.keySet()) {
       long end = ends.get(each);
-      if (start instanceof StartPosition.Latest) {
-        places.put(each, end);
-      } else if (start instanceof StartPosition.FromSequence from) {
-        places.put(each, Math.min(from.sequence(), end));
-      } else if (start instanceof StartPosition.Retained && !compacted.contains(each)) {
-        places.put(each, end);
-        if (end > first.get(each)) {
-          searched.put(each, end);
+      switch (start) {
+        case StartPosition.Latest() -> places.put(each, end);
+        case StartPosition.FromSequence(long sequence) -> places.put(each, Math.min(sequence, end));
+        case StartPosition.Retained() when !compacted.contains(each) -> {
+          places.put(each, end);
+          if (end > first.get(each)) {
+            searched.put(each, end);
+          }
         }
-      } else {
-        places.put(each, first.get(each));
+        case StartPosition.Earliest _,
+            StartPosition.Retained _,
+            StartPosition.Resume _,
+            StartPosition.Since _ ->
+            places.put(each, first.get(each));
       }
     }
     if (!searched.isEmpty()) {

@@ -18,16 +18,12 @@ final class QuorumOutcomeConverter {
    * @throws IndeterminateException if the operation may have taken effect
    */
   static Cell cellOf(CoordinatorCore.Outcome outcome) {
-    if (outcome instanceof CoordinatorCore.Outcome.Done done) {
-      return done.cell();
-    }
-    if (outcome instanceof CoordinatorCore.Outcome.Refused refused) {
-      throw new RefusedException(refused.reason());
-    }
-    if (outcome instanceof CoordinatorCore.Outcome.Indeterminate indeterminate) {
-      throw new IndeterminateException(indeterminate.reason());
-    }
-    throw new AssertionError("unhandled outcome " + outcome);
+    return switch (outcome) {
+      case CoordinatorCore.Outcome.Done(Cell cell, _) -> cell;
+      case CoordinatorCore.Outcome.Refused(String reason) -> throw new RefusedException(reason);
+      case CoordinatorCore.Outcome.Indeterminate(String reason) ->
+          throw new IndeterminateException(reason);
+    };
   }
 
   /** The version of a deletion; empty if the key was absent. */

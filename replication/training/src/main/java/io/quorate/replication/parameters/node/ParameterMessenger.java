@@ -116,13 +116,28 @@ final class ParameterMessenger implements AutoCloseable {
   }
 
   private void dispatch(ParameterRequest question, NodeId from, Consumer<ParameterResponse> reply) {
-    if (question instanceof ParameterRequest.Ping) {
-      reply.accept(new ParameterResponse.Taken());
-      return;
+    switch (question) {
+      case ParameterRequest.Ping() -> reply.accept(new ParameterResponse.Taken());
+      case ParameterRequest.Hello _, ParameterRequest.GaveUp _ ->
+          pass(leader, question, from, reply);
+      case ParameterRequest.Fetch _,
+          ParameterRequest.Add _,
+          ParameterRequest.Copy _,
+          ParameterRequest.Snapshot _,
+          ParameterRequest.Look _,
+          ParameterRequest.Renew _,
+          ParameterRequest.Describe _,
+          ParameterRequest.Put _,
+          ParameterRequest.Scan _ ->
+          pass(server, question, from, reply);
     }
-    boolean toLeader =
-        question instanceof ParameterRequest.Hello || question instanceof ParameterRequest.GaveUp;
-    Optional<Role> role = toLeader ? leader : server;
+  }
+
+  private void pass(
+      Optional<Role> role,
+      ParameterRequest question,
+      NodeId from,
+      Consumer<ParameterResponse> reply) {
     if (role.isEmpty()) {
       reply.accept(new ParameterResponse.Later(self + " has no part in this"));
     } else {

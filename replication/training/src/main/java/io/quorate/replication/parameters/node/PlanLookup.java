@@ -121,23 +121,33 @@ final class PlanLookup {
   }
 
   private SlotAssignmentPlan follow(ParameterResponse answer) {
-    if (answer instanceof ParameterResponse.Refused refused && !refused.reason().equals(refusal)) {
-      refusal = refused.reason();
-      log.warn("leader refused this node job={} reason={}", job.name, refusal);
-    }
-    if (answer instanceof ParameterResponse.Planned planned) {
-      refusal = "";
-      plansReceived++;
-      SlotAssignmentPlan plan = planned.plan();
-      if (plan.term() >= routes.plan.term()) {
-        routes = new SlotRoutingTable(plan, job);
+    return switch (answer) {
+      case ParameterResponse.Planned(SlotAssignmentPlan plan) -> {
+        refusal = "";
+        plansReceived++;
+        if (plan.term() >= routes.plan.term()) {
+          routes = new SlotRoutingTable(plan, job);
+        }
+        yield plan;
       }
-      return plan;
-    }
-    throw new IllegalStateException(
-        answer instanceof ParameterResponse.Refused refused
-            ? refused.reason()
-            : "the leader has no plan");
+      case ParameterResponse.Refused(String reason) -> {
+        if (!reason.equals(refusal)) {
+          refusal = reason;
+          log.warn("leader refused this node job={} reason={}", job.name, refusal);
+        }
+        throw new IllegalStateException(reason);
+      }
+      case ParameterResponse.Values _,
+          ParameterResponse.Taken _,
+          ParameterResponse.Later _,
+          ParameterResponse.Over _,
+          ParameterResponse.Part _,
+          ParameterResponse.Written _,
+          ParameterResponse.Renewed _,
+          ParameterResponse.Described _,
+          ParameterResponse.Scanned _ ->
+          throw new IllegalStateException("the leader has no plan");
+    };
   }
 
   /** The leader, if known. */

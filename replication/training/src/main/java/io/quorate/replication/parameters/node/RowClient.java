@@ -284,12 +284,22 @@ public final class RowClient {
           .whenComplete((answer, failure) -> {
             if (accept(answer, places)) {
               completed(places.length);
-            } else if (answer instanceof ParameterResponse.Refused refused) {
-              refused(refused.reason());
-            } else if (answer instanceof ParameterResponse.Over) {
-              over();
-            } else {
-              again(places);
+              return;
+            }
+            switch (answer) {
+              case null -> again(places);
+              case ParameterResponse.Refused(String reason) -> refused(reason);
+              case ParameterResponse.Over() -> over();
+              case ParameterResponse.Planned _,
+                  ParameterResponse.Values _,
+                  ParameterResponse.Taken _,
+                  ParameterResponse.Later _,
+                  ParameterResponse.Part _,
+                  ParameterResponse.Written _,
+                  ParameterResponse.Renewed _,
+                  ParameterResponse.Described _,
+                  ParameterResponse.Scanned _ ->
+                  again(places);
             }
           });
     }

@@ -222,22 +222,34 @@ final class RowServerDriver implements ParameterMessenger.Role {
 
   @Override
   public void answer(ParameterRequest question, NodeId from, Consumer<ParameterResponse> reply) {
-    if (question instanceof ParameterRequest.Look) {
-      urgent.add(() -> reply.accept(rows.answer(question, from)));
-      run(this::answerUrgent);
-    } else if (question instanceof ParameterRequest.Copy copy) {
-      long askedNanos = loop.nowNanos();
-      run(() -> reply.accept(part(copy, from, askedNanos)));
-    } else {
-      run(() -> {
-        ParameterResponse answer;
-        try {
-          answer = rows.answer(question, from);
-        } catch (MalformedException e) {
-          answer = new ParameterResponse.Refused(e.getMessage());
-        }
-        reply.accept(answer);
-      });
+    switch (question) {
+      case ParameterRequest.Look _ -> {
+        urgent.add(() -> reply.accept(rows.answer(question, from)));
+        run(this::answerUrgent);
+      }
+      case ParameterRequest.Copy copy -> {
+        long askedNanos = loop.nowNanos();
+        run(() -> reply.accept(part(copy, from, askedNanos)));
+      }
+      case ParameterRequest.Hello _,
+          ParameterRequest.Fetch _,
+          ParameterRequest.Add _,
+          ParameterRequest.Snapshot _,
+          ParameterRequest.Renew _,
+          ParameterRequest.Ping _,
+          ParameterRequest.Describe _,
+          ParameterRequest.GaveUp _,
+          ParameterRequest.Put _,
+          ParameterRequest.Scan _ ->
+          run(() -> {
+            ParameterResponse answer;
+            try {
+              answer = rows.answer(question, from);
+            } catch (MalformedException e) {
+              answer = new ParameterResponse.Refused(e.getMessage());
+            }
+            reply.accept(answer);
+          });
     }
   }
 

@@ -277,12 +277,21 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
   }
 
   private static String reason(ParameterResponse answer, Throwable failure) {
-    if (answer instanceof ParameterResponse.Refused refused) {
-      return refused.reason();
-    }
-    return answer instanceof ParameterResponse.Later later
-        ? later.reason()
-        : "" + FailureInspector.cause(failure);
+    return switch (answer) {
+      case null -> "" + FailureInspector.cause(failure);
+      case ParameterResponse.Refused(String reason) -> reason;
+      case ParameterResponse.Later(String reason) -> reason;
+      case ParameterResponse.Planned _,
+          ParameterResponse.Values _,
+          ParameterResponse.Taken _,
+          ParameterResponse.Over _,
+          ParameterResponse.Part _,
+          ParameterResponse.Written _,
+          ParameterResponse.Renewed _,
+          ParameterResponse.Described _,
+          ParameterResponse.Scanned _ ->
+          "" + FailureInspector.cause(failure);
+    };
   }
 
   void published(SnapshotId snapshot) {

@@ -107,27 +107,24 @@ public final class RowServer {
   }
 
   public ParameterResponse answer(ParameterRequest question, NodeId from) {
-    if (question instanceof ParameterRequest.Fetch fetch) {
-      return fetch(fetch);
-    } else if (question instanceof ParameterRequest.Add add) {
-      return add(add);
-    } else if (question instanceof ParameterRequest.Snapshot snapshot) {
-      boolean follows = snapshot.ticket() == plan.ticket() && snapshot.epoch() == epoch;
-      return follows
-          ? snapshot(snapshot.snapshot())
-          : new ParameterResponse.Later("the plan has changed");
-    } else if (question instanceof ParameterRequest.Look look) {
-      return reads.look(look);
-    } else if (question instanceof ParameterRequest.Renew renew) {
-      return reads.renew(renew);
-    } else if (question instanceof ParameterRequest.Describe describe) {
-      return files.describe(describe.snapshot());
-    } else if (question instanceof ParameterRequest.Scan scan) {
-      return scans.answer(scan);
-    } else if (question instanceof ParameterRequest.Put put) {
-      return put(put);
-    }
-    return new ParameterResponse.Refused("a server does not take this question");
+    return switch (question) {
+      case ParameterRequest.Fetch fetch -> fetch(fetch);
+      case ParameterRequest.Add add -> add(add);
+      case ParameterRequest.Snapshot(SnapshotId id, long ticket, long askedEpoch) ->
+          ticket == plan.ticket() && askedEpoch == epoch
+              ? snapshot(id)
+              : new ParameterResponse.Later("the plan has changed");
+      case ParameterRequest.Look look -> reads.look(look);
+      case ParameterRequest.Renew renew -> reads.renew(renew);
+      case ParameterRequest.Describe(SnapshotId id) -> files.describe(id);
+      case ParameterRequest.Scan scan -> scans.answer(scan);
+      case ParameterRequest.Put put -> put(put);
+      case ParameterRequest.Hello _,
+          ParameterRequest.Copy _,
+          ParameterRequest.Ping _,
+          ParameterRequest.GaveUp _ ->
+          new ParameterResponse.Refused("a server does not take this question");
+    };
   }
 
   private ParameterResponse put(ParameterRequest.Put put) {

@@ -11,6 +11,12 @@ public sealed interface MasterEffects permits MasterCore {
   /** An action that the driver must take. */
   sealed interface Effect {}
 
+  /** An action that adds gradients, on the master or among its workers. */
+  sealed interface Reduction extends Effect {}
+
+  /** An event for the log and the job's listener. */
+  sealed interface Notice extends Effect {}
+
   record Answer(long id, TrainingMessage message) implements Effect {}
 
   /** Answer with {@code count} of the entries of {@code vector}, as they are now. */
@@ -26,7 +32,7 @@ public sealed interface MasterEffects permits MasterCore {
    *
    * @param exactResidual true if the residual is dense, whatever the codec
    */
-  record Accumulate(long number, ShardResult result, boolean exactResidual) implements Effect {}
+  record Accumulate(long number, ShardResult result, boolean exactResidual) implements Reduction {}
 
   /**
    * Compute the next state from the sum called {@code number}, then report {@link
@@ -36,42 +42,43 @@ public sealed interface MasterEffects permits MasterCore {
    * @param anchor true if the job may return to {@code state}
    */
   record Reduce(long number, TrainingState state, double weight, boolean shown, boolean anchor)
-      implements Effect {}
+      implements Reduction {}
 
   /** Change the state by each result in turn, then report {@link MasterInputs.Reduced}. */
-  record ApplyEach(long number, TrainingState state, List<ShardResult> results) implements Effect {}
+  record ApplyEach(long number, TrainingState state, List<ShardResult> results)
+      implements Reduction {}
 
   /** Save the state after {@code step} steps. */
   record Save(long step, TrainingState state) implements Effect {}
 
   /** A checkpoint is durable. The driver emits this effect itself. */
-  record Saved(long step) implements Effect {}
+  record Saved(long step) implements Notice {}
 
-  record SaveFailed(long step, String reason) implements Effect {}
+  record SaveFailed(long step, String reason) implements Notice {}
 
-  record Stepped(StepStats stats) implements Effect {}
+  record Stepped(StepStats stats) implements Notice {}
 
   /** The model after {@code steps} steps, which does not change any more. */
-  record Modelled(long steps, float[] parameters) implements Effect {}
+  record Modelled(long steps, float[] parameters) implements Notice {}
 
   /** The job has had no workers since then. */
-  record Alone(Duration since) implements Effect {}
+  record Alone(Duration since) implements Notice {}
 
-  record Joined(NodeId worker, String data) implements Effect {}
+  record Joined(NodeId worker, String data) implements Notice {}
 
   /** The workers have other data than those of the steps before. */
-  record DataReplaced(String difference) implements Effect {}
+  record DataReplaced(String difference) implements Notice {}
 
-  record Gone(NodeId worker) implements Effect {}
+  record Gone(NodeId worker) implements Notice {}
 
   /** A worker cannot take part, since its data differs from that of the others. */
-  record Refused(NodeId worker, String reason) implements Effect {}
+  record Refused(NodeId worker, String reason) implements Notice {}
 
-  record FailedWork(NodeId worker, long step, int shard, String reason) implements Effect {}
+  record FailedWork(NodeId worker, long step, int shard, String reason) implements Notice {}
 
-  record Disagreement(NodeId worker, long step, int shard) implements Effect {}
+  record Disagreement(NodeId worker, long step, int shard) implements Notice {}
 
-  record RolledBack(long fromStep, long toStep, String reason) implements Effect {}
+  record RolledBack(long fromStep, long toStep, String reason) implements Notice {}
 
   record Completed(long steps, TrainingState state) implements Effect {}
 
@@ -81,22 +88,22 @@ public sealed interface MasterEffects permits MasterCore {
   record Dismissed() implements Effect {}
 
   /** Let the members exchange their sums, and get the total, which has the round's number. */
-  record Gather(PeerMessage.Roster roster) implements Effect {}
+  record Gather(PeerMessage.Roster roster) implements Reduction {}
 
   /** The last {@link Gather} is obsolete. */
-  record StopGather() implements Effect {}
+  record StopGather() implements Reduction {}
 
   /** Gradients pass through the master for {@code steps} steps, since exchanges have failed. */
-  record Centralized(String reason, int steps) implements Effect {}
+  record Centralized(String reason, int steps) implements Notice {}
 
   /** Workers are idle, because the master's memory for results is below {@code neededBytes}. */
-  record BufferLimited(long bufferBytes, long neededBytes) implements Effect {}
+  record BufferLimited(long bufferBytes, long neededBytes) implements Notice {}
 
   /** The {@link Save} that follows satisfies all {@link MasterInputs.Checkpoint} inputs so far. */
   record Requested(long step) implements Effect {}
 
   /** No step has ended for {@code duration}. */
-  record Stalled(Duration duration, String reason) implements Effect {}
+  record Stalled(Duration duration, String reason) implements Notice {}
 
   /** Send the roster to its members, and report each {@link MasterInputs.RosterAnswered}. */
   record GatherReplicas(ReplicaMessage.HolderRoster roster) implements Effect {}
@@ -114,5 +121,5 @@ public sealed interface MasterEffects permits MasterCore {
   }
 
   /** The steps continue without a worker for {@code pause}. */
-  record Excluded(NodeId worker, Duration pause, String reason) implements Effect {}
+  record Excluded(NodeId worker, Duration pause, String reason) implements Notice {}
 }

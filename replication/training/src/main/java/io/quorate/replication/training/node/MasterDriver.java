@@ -446,38 +446,48 @@ public final class MasterDriver {
     if (replicas.isPresent() && replicas.get().perform(effect)) {
       return;
     }
-    if (effect instanceof MasterCore.Answer answer) {
-      requests.remove(answer.id()).respond(answer.message().encode());
-    } else if (effect instanceof MasterCore.AnswerFloats answer) {
-      requests
-          .remove(answer.id())
-          .respondAndRecycle(
-              TrainingMessage.Floats.encode(
-                  answer.vector(), answer.from(), answer.count(), answer.order(), channel::array));
-    } else if (effect instanceof MasterCore.Refuse refuse) {
-      requests.remove(refuse.id()).refuse(refuse.reason());
-    } else if (effect instanceof MasterCore.Requested begun) {
-      checkpoints.served(begun.step());
-    } else if (effect instanceof MasterCore.Save save) {
-      saver.save(save);
-    } else if (effect instanceof MasterCore.Completed completed) {
-      complete(completed);
-    } else if (effect instanceof MasterCore.Aborted aborted) {
-      stepOnLoop(new MasterCore.Settled(nowNanos()));
-      fail(aborted.reason());
-    } else if (effect instanceof MasterCore.Dismissed) {
-      dismissed = true;
-      reportIfDone();
-    } else if (!reductionDriver.perform(effect)) {
-      if (effect instanceof MasterCore.Joined joined) {
+    switch (effect) {
+      case MasterCore.Answer(long id, TrainingMessage message) ->
+          requests.remove(id).respond(message.encode());
+      case MasterCore.AnswerFloats answer ->
+          requests
+              .remove(answer.id())
+              .respondAndRecycle(
+                  TrainingMessage.Floats.encode(
+                      answer.vector(),
+                      answer.from(),
+                      answer.count(),
+                      answer.order(),
+                      channel::array));
+      case MasterCore.Refuse(long id, String reason) -> requests.remove(id).refuse(reason);
+      case MasterCore.Requested(long step) -> checkpoints.served(step);
+      case MasterCore.Save save -> saver.save(save);
+      case MasterCore.Completed completed -> complete(completed);
+      case MasterCore.Aborted(String reason) -> {
+        stepOnLoop(new MasterCore.Settled(nowNanos()));
+        fail(reason);
+      }
+      case MasterCore.Dismissed() -> {
+        dismissed = true;
+        reportIfDone();
+      }
+      case MasterCore.Reduction reduction -> reductionDriver.perform(reduction);
+      case MasterCore.Joined joined -> {
         saver.trainsWith(joined.data());
         host.joined(joined.worker());
-      } else if (effect instanceof MasterCore.Gone gone) {
-        host.gone(gone.worker());
-      } else if (effect instanceof MasterCore.Stepped stepped) {
-        stepsDone = stepped.stats().step() + 1;
+        reporter.tell(joined);
       }
-      reporter.tell(effect);
+      case MasterCore.Gone gone -> {
+        host.gone(gone.worker());
+        reporter.tell(gone);
+      }
+      case MasterCore.Stepped stepped -> {
+        stepsDone = stepped.stats().step() + 1;
+        reporter.tell(stepped);
+      }
+      case MasterCore.Notice notice -> reporter.tell(notice);
+      case MasterCore.GatherReplicas _, MasterCore.CommitRound _, MasterCore.CopyState _ ->
+          throw new AssertionError("only a job of replicas has the effect " + effect);
     }
     suspension.observe(effect);
   }

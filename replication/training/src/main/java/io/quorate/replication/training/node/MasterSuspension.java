@@ -40,14 +40,22 @@ final class MasterSuspension {
 
   /** Follows the core, after the driver has performed {@code effect}. */
   void observe(MasterCore.Effect effect) {
-    if (effect instanceof MasterCore.Joined) {
-      workers++;
-    } else if (effect instanceof MasterCore.Gone) {
-      workers--;
-    } else if (effect instanceof MasterCore.Requested && begun) {
-      finish.run();
-    } else if (effect instanceof MasterCore.Completed || effect instanceof MasterCore.Aborted) {
-      stopped = true;
+    switch (effect) {
+      case MasterCore.Joined _ -> workers++;
+      case MasterCore.Gone _ -> workers--;
+      case MasterCore.Requested _ when begun -> finish.run();
+      case MasterCore.Completed _, MasterCore.Aborted _ -> stopped = true;
+      case MasterCore.Notice _,
+          MasterCore.Reduction _,
+          MasterCore.Answer _,
+          MasterCore.AnswerFloats _,
+          MasterCore.Refuse _,
+          MasterCore.Requested _,
+          MasterCore.Save _,
+          MasterCore.Dismissed _,
+          MasterCore.GatherReplicas _,
+          MasterCore.CommitRound _,
+          MasterCore.CopyState _ -> {}
     }
   }
 

@@ -19,13 +19,13 @@ final class ReplicaModelReader {
 
   private final ReplicaSession session;
   private final boolean hasListener;
-  private final Consumer<MasterCore.Effect> listener;
+  private final Consumer<MasterCore.Notice> listener;
   private Optional<Model> waiting = Optional.empty();
   private CompletableFuture<Void> idle = CompletableFuture.allOf();
   private long shownSteps = -1;
 
   ReplicaModelReader(
-      ReplicaSession session, boolean hasListener, Consumer<MasterCore.Effect> listener) {
+      ReplicaSession session, boolean hasListener, Consumer<MasterCore.Notice> listener) {
     this.session = session;
     this.hasListener = hasListener;
     this.listener = listener;

@@ -43,7 +43,7 @@ final class StateSaver {
   private final JobJournal journal;
   private final Map<String, String> metadata;
   private final EventLoop loop;
-  private final Consumer<MasterCore.Effect> announcement;
+  private final Consumer<MasterCore.Notice> announcement;
   private final Runnable onIdle;
   private Consumer<CheckpointInfo> onSaved = info -> {};
 
@@ -113,7 +113,7 @@ final class StateSaver {
    * @param onIdle called after each save
    */
   StateSaver(
-      MasterPlan plan, EventLoop loop, Consumer<MasterCore.Effect> announcement, Runnable onIdle) {
+      MasterPlan plan, EventLoop loop, Consumer<MasterCore.Notice> announcement, Runnable onIdle) {
     this.checkpoints = plan.checkpoints();
     this.options = plan.options();
     this.run = plan.run();

@@ -88,34 +88,30 @@ final class StepReductionDriver {
     reducer.addBy(order);
   }
 
-  /** Performs {@code effect} if it belongs to a reduction, and returns whether it does. */
-  boolean perform(MasterCore.Effect effect) {
-    if (effect instanceof MasterCore.Accumulate add) {
-      close();
-      run(
-          add.number(),
-          List.of(add.result()),
-          () -> {
-            reducer.add(add.number(), parameters, add.result(), add.exactResidual());
-            return Optional.empty();
-          });
-    } else if (effect instanceof MasterCore.Reduce reduce) {
-      deferred = Optional.of(reduce);
-      resume();
-    } else if (effect instanceof MasterCore.ApplyEach each) {
-      run(
-          each.number(),
-          each.results(),
-          () -> Optional.of(reducer.applyEach(each.state(), each.results())));
-    } else if (effect instanceof MasterCore.Gather gather) {
-      deferred = Optional.empty();
-      gather(gather.roster());
-    } else if (effect instanceof MasterCore.StopGather) {
-      close();
-    } else {
-      return false;
+  void perform(MasterCore.Reduction effect) {
+    switch (effect) {
+      case MasterCore.Accumulate(long number, ShardResult result, boolean exactResidual) -> {
+        close();
+        run(
+            number,
+            List.of(result),
+            () -> {
+              reducer.add(number, parameters, result, exactResidual);
+              return Optional.empty();
+            });
+      }
+      case MasterCore.Reduce reduce -> {
+        deferred = Optional.of(reduce);
+        resume();
+      }
+      case MasterCore.ApplyEach(long number, TrainingState before, List<ShardResult> results) ->
+          run(number, results, () -> Optional.of(reducer.applyEach(before, results)));
+      case MasterCore.Gather(PeerMessage.Roster roster) -> {
+        deferred = Optional.empty();
+        gather(roster);
+      }
+      case MasterCore.StopGather() -> close();
     }
-    return true;
   }
 
   /** Applies the optimizer, unless a large state is still being saved. */

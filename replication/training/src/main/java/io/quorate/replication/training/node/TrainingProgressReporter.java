@@ -5,12 +5,14 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.ListenerRegistry;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.replication.training.StepStats;
 import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.RunProvenance;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Optional;
@@ -101,96 +103,83 @@ final class TrainingProgressReporter {
         listener -> Optional.ofNullable(slot.getAndSet(null)).ifPresent(listener::onModel));
   }
 
-  void tell(MasterCore.Effect effect) {
-    if (effect instanceof MasterCore.Stepped stepped) {
-      listeners.tell(listener -> listener.onStep(stepped.stats()));
-    } else if (effect instanceof MasterCore.Modelled model) {
-      show(model);
-    } else if (effect instanceof MasterCore.Stalled stalled) {
-      log.warn(
-          "training makes no progress job={} since={} reason={}",
-          options.job(),
-          stalled.duration(),
-          stalled.reason());
-      listeners.tell(listener -> listener.onStalled(stalled.duration(), stalled.reason()));
-    } else if (effect instanceof MasterCore.Centralized central) {
-      log.warn(
-          "the master adds gradients instead of the workers job={} steps={} reason={}",
-          options.job(),
-          central.steps(),
-          central.reason());
-    } else if (effect instanceof MasterCore.BufferLimited limited) {
-      log.warn(
-          "workers are idle, because the master adds their gradients and has no room for all:"
-              + " raise its heap or bufferBytes job={} bufferBytes={} neededBytes={}",
-          options.job(),
-          limited.bufferBytes(),
-          limited.neededBytes());
-    } else if (effect instanceof MasterCore.Joined joined) {
-      log.info("worker joined job={} worker={}", options.job(), joined.worker());
-      listeners.tell(listener -> listener.onJoined(joined.worker()));
-    } else if (effect instanceof MasterCore.Gone gone) {
-      log.info("worker left job={} worker={}", options.job(), gone.worker());
-      listeners.tell(listener -> listener.onGone(gone.worker()));
-    } else if (effect instanceof MasterCore.DataReplaced replaced) {
-      log.warn(
-          "training continues with other data job={} difference={}",
-          options.job(),
-          replaced.difference());
-      listeners.tell(listener -> listener.onDataReplaced(replaced.difference()));
-    } else if (effect instanceof MasterCore.Refused refused) {
-      log.warn("worker refused job={} reason={}", options.job(), refused.reason());
-      listeners.tell(listener -> listener.onRefused(refused.worker(), refused.reason()));
-    } else if (effect instanceof MasterCore.Alone alone) {
-      log.warn("no workers, training is waiting job={} since={}", options.job(), alone.since());
-      listeners.tell(listener -> listener.onWaiting(alone.since()));
-    } else if (effect instanceof MasterCore.RolledBack back) {
-      log.warn(
-          "steps are repeated job={} from={} to={} reason={}",
-          options.job(),
-          back.fromStep(),
-          back.toStep(),
-          back.reason());
-      listeners.tell(listener -> listener.onRollback(back.fromStep(), back.toStep()));
-    } else if (effect instanceof MasterCore.Saved saved) {
-      listeners.tell(listener -> listener.onCheckpoint(saved.step()));
-    } else if (effect instanceof MasterCore.SaveFailed failed) {
-      listeners.tell(listener -> listener.onCheckpointFailed(failed.step(), failed.reason()));
-    } else {
-      tellOfTrouble(effect);
-    }
-  }
-
-  private void tellOfTrouble(MasterCore.Effect effect) {
-    if (effect instanceof MasterCore.FailedWork failed) {
-      NodeId worker = failed.worker();
-      log.warn(
-          "shard failed job={} worker={} step={} shard={} reason={}",
-          options.job(),
-          worker,
-          failed.step(),
-          failed.shard(),
-          failed.reason());
-      listeners.tell(
-          listener -> listener.onFailure(worker, failed.step(), failed.shard(), failed.reason()));
-    } else if (effect instanceof MasterCore.Excluded excluded) {
-      log.warn(
-          "training continues without a worker job={} worker={} pause={} reason={}",
-          options.job(),
-          excluded.worker(),
-          excluded.pause(),
-          excluded.reason());
-    } else if (effect instanceof MasterCore.Disagreement differs) {
-      log.warn(
-          "gradient function is not pure job={} worker={} step={} shard={}",
-          options.job(),
-          differs.worker(),
-          differs.step(),
-          differs.shard());
-      listeners.tell(
-          listener -> listener.onDisagreement(differs.worker(), differs.step(), differs.shard()));
-    } else {
-      throw new AssertionError("unhandled effect " + effect);
+  void tell(MasterCore.Notice notice) {
+    String job = options.job();
+    switch (notice) {
+      case MasterCore.Stepped(StepStats stats) ->
+          listeners.tell(listener -> listener.onStep(stats));
+      case MasterCore.Modelled model -> show(model);
+      case MasterCore.Stalled(Duration duration, String reason) -> {
+        log.warn("training makes no progress job={} since={} reason={}", job, duration, reason);
+        listeners.tell(listener -> listener.onStalled(duration, reason));
+      }
+      case MasterCore.Centralized(String reason, int steps) ->
+          log.warn(
+              "the master adds gradients instead of the workers job={} steps={} reason={}",
+              job,
+              steps,
+              reason);
+      case MasterCore.BufferLimited(long bufferBytes, long neededBytes) ->
+          log.warn(
+              "workers are idle, because the master adds their gradients and has no room for all:"
+                  + " raise its heap or bufferBytes job={} bufferBytes={} neededBytes={}",
+              job,
+              bufferBytes,
+              neededBytes);
+      case MasterCore.Joined(NodeId worker, _) -> {
+        log.info("worker joined job={} worker={}", job, worker);
+        listeners.tell(listener -> listener.onJoined(worker));
+      }
+      case MasterCore.Gone(NodeId worker) -> {
+        log.info("worker left job={} worker={}", job, worker);
+        listeners.tell(listener -> listener.onGone(worker));
+      }
+      case MasterCore.DataReplaced(String difference) -> {
+        log.warn("training continues with other data job={} difference={}", job, difference);
+        listeners.tell(listener -> listener.onDataReplaced(difference));
+      }
+      case MasterCore.Refused(NodeId worker, String reason) -> {
+        log.warn("worker refused job={} reason={}", job, reason);
+        listeners.tell(listener -> listener.onRefused(worker, reason));
+      }
+      case MasterCore.Alone(Duration since) -> {
+        log.warn("no workers, training is waiting job={} since={}", job, since);
+        listeners.tell(listener -> listener.onWaiting(since));
+      }
+      case MasterCore.RolledBack(long fromStep, long toStep, String reason) -> {
+        log.warn(
+            "steps are repeated job={} from={} to={} reason={}", job, fromStep, toStep, reason);
+        listeners.tell(listener -> listener.onRollback(fromStep, toStep));
+      }
+      case MasterCore.Saved(long step) -> listeners.tell(listener -> listener.onCheckpoint(step));
+      case MasterCore.SaveFailed(long step, String reason) ->
+          listeners.tell(listener -> listener.onCheckpointFailed(step, reason));
+      case MasterCore.FailedWork(NodeId worker, long step, int shard, String reason) -> {
+        log.warn(
+            "shard failed job={} worker={} step={} shard={} reason={}",
+            job,
+            worker,
+            step,
+            shard,
+            reason);
+        listeners.tell(listener -> listener.onFailure(worker, step, shard, reason));
+      }
+      case MasterCore.Excluded(NodeId worker, Duration pause, String reason) ->
+          log.warn(
+              "training continues without a worker job={} worker={} pause={} reason={}",
+              job,
+              worker,
+              pause,
+              reason);
+      case MasterCore.Disagreement(NodeId worker, long step, int shard) -> {
+        log.warn(
+            "gradient function is not pure job={} worker={} step={} shard={}",
+            job,
+            worker,
+            step,
+            shard);
+        listeners.tell(listener -> listener.onDisagreement(worker, step, shard));
+      }
     }
   }
 

@@ -189,28 +189,36 @@ final class WorkerReplica {
       answer(request, committedBefore(fetch.version()).thenCompose(over -> link.relay(fetch)));
     } else if (!(message instanceof PeerMessage.OfRound asked) || !isIn(asked.round())) {
       request.refuse("node " + link.sender().self() + " is not the master, nor in that round");
-    } else if (message instanceof PeerMessage.Exchange exchange) {
-      sums.exchange.serve(request, exchange);
-    } else if (message instanceof PeerMessage.Roster roster) {
-      Sums own = sums;
-      own.roster = roster;
-      own.rosterNanos = scope.nowNanos();
-      answer(
-          request,
-          own.added
-              .thenCompose(all -> exchange(own, roster))
-              .thenApply(total -> new TrainingMessage.Taken().encode()));
-    } else if (message instanceof PeerMessage.Commit commit) {
-      request.respond(new TrainingMessage.Taken().encode());
-      Sums own = sums;
-      own.patienceNanos += scope.nowNanos() - own.rosterNanos;
-      own.exchange
-          .done()
-          .thenAccept(total -> commit(own, commit, total))
-          .exceptionally(failure -> {
-            log.debug("commit not applied, the worker fetches the next parameters", failure);
-            return null;
-          });
+    } else {
+      serveInRound(request, asked);
+    }
+  }
+
+  private void serveInRound(Request request, PeerMessage.OfRound message) {
+    switch (message) {
+      case PeerMessage.Exchange exchange -> sums.exchange.serve(request, exchange);
+      case PeerMessage.Roster roster -> {
+        Sums own = sums;
+        own.roster = roster;
+        own.rosterNanos = scope.nowNanos();
+        answer(
+            request,
+            own.added
+                .thenCompose(all -> exchange(own, roster))
+                .thenApply(total -> new TrainingMessage.Taken().encode()));
+      }
+      case PeerMessage.Commit commit -> {
+        request.respond(new TrainingMessage.Taken().encode());
+        Sums own = sums;
+        own.patienceNanos += scope.nowNanos() - own.rosterNanos;
+        own.exchange
+            .done()
+            .thenAccept(total -> commit(own, commit, total))
+            .exceptionally(failure -> {
+              log.debug("commit not applied, the worker fetches the next parameters", failure);
+              return null;
+            });
+      }
     }
   }
 
