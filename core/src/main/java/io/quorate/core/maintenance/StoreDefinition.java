@@ -1,9 +1,12 @@
 package io.quorate.core.maintenance;
 
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.list;
+
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import java.util.ArrayList;
+import io.quorate.core.codec.Codec;
 import java.util.List;
 
 /**
@@ -18,14 +21,13 @@ import java.util.List;
  */
 public record StoreDefinition(Spec spec, String optionsName, byte[] options) {
   private static final int VERSION = 1;
+  private static final Codec<List<String>> NAMES = list("names", 1, TEXT);
 
   public byte[] encode() {
     ByteWriter out =
         new ByteWriter().int8(VERSION).bool(spec.data() == Spec.Data.CONSENSUS).text(spec.format());
-    for (List<String> texts : List.of(spec.directories(), spec.values())) {
-      out.varint(texts.size());
-      texts.forEach(out::text);
-    }
+    NAMES.write(out, spec.directories());
+    NAMES.write(out, spec.values());
     return out.text(optionsName).block(options).toByteArray();
   }
 
@@ -36,16 +38,8 @@ public record StoreDefinition(Spec spec, String optionsName, byte[] options) {
         new Spec(
             in.bool() ? Spec.Data.CONSENSUS : Spec.Data.LOCAL,
             in.text(),
-            readTexts(in),
-            readTexts(in));
+            NAMES.read(in),
+            NAMES.read(in));
     return new StoreDefinition(spec, in.text(), in.block());
-  }
-
-  private static List<String> readTexts(ByteReader in) {
-    List<String> texts = new ArrayList<>();
-    for (int left = in.count(1, "names"); left > 0; left--) {
-      texts.add(in.text());
-    }
-    return texts;
   }
 }

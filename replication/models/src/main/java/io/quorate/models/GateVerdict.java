@@ -1,10 +1,20 @@
 package io.quorate.models;
 
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.field;
+import static io.quorate.core.codec.format.Formats.mapped;
+import static io.quorate.core.codec.format.Formats.oneOf;
+import static io.quorate.core.codec.format.Formats.record;
+import static io.quorate.core.codec.format.Formats.versioned;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.models.ModelResults.Decision;
 import io.quorate.models.core.ModelEntry;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
 
@@ -21,7 +31,7 @@ import java.util.OptionalDouble;
  *     there is none
  */
 record GateVerdict(ModelResults.Gate gate, long refusalMillis) {
-  private static final int VERSION = 1;
+  private static final Codec<GateVerdict> FORMAT = describe();
 
   /**
    * The present verdict on a version. Nodes of 0.4.0 record a refusal only in the history, and
@@ -80,29 +90,23 @@ record GateVerdict(ModelResults.Gate gate, long refusalMillis) {
   }
 
   byte[] encode() {
-    ByteWriter out = new ByteWriter().int8(VERSION).text(gate.version());
-    out.int8(gate.decision().ordinal()).int64(gate.time().toEpochMilli()).text(gate.detail());
-    gate.score().ifPresentOrElse(score -> out.bool(true).float64(score), () -> out.bool(false));
-    gate.mainScore().ifPresentOrElse(score -> out.bool(true).float64(score), () -> out.bool(false));
-    return out.int64(refusalMillis).toByteArray();
+    return FORMAT.encode(this);
   }
 
   static GateVerdict decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(VERSION, "verdict of a gate");
-    Decision[] decisions = Decision.values();
-    return new GateVerdict(
-        new ModelResults.Gate(
-            in.text(),
-            decisions[in.varint(decisions.length - 1, "decision")],
-            Instant.ofEpochMilli(in.int64()),
-            in.text(),
-            readScore(in),
-            readScore(in)),
-        in.int64());
+    return FORMAT.read(new ByteReader(bytes));
   }
 
-  private static OptionalDouble readScore(ByteReader in) {
-    return in.bool() ? OptionalDouble.of(in.float64()) : OptionalDouble.empty();
+  private static Codec<GateVerdict> describe() {
+    Codec<Decision> decision = oneOf("decision", List.of(Decision.values()));
+    Codec<Instant> time = mapped(INT64, Instant::ofEpochMilli, Instant::toEpochMilli);
+    Codec<OptionalDouble> score =
+        field(
+            (out, its) ->
+                its.ifPresentOrElse(v -> out.bool(true).float64(v), () -> out.bool(false)),
+            in -> in.bool() ? OptionalDouble.of(in.float64()) : OptionalDouble.empty());
+    Codec<?> gate =
+        record(lookup(), ModelResults.Gate.class, TEXT, decision, time, TEXT, score, score);
+    return versioned(1, "verdict of a gate", record(lookup(), GateVerdict.class, gate, INT64));
   }
 }

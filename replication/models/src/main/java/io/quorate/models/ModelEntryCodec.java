@@ -1,5 +1,13 @@
 package io.quorate.models;
 
+import static io.quorate.core.codec.format.Formats.FLOAT64;
+import static io.quorate.core.codec.format.Formats.INT64;
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.list;
+import static io.quorate.core.codec.format.Formats.oneOf;
+import static io.quorate.core.codec.format.Formats.record;
+import static java.lang.invoke.MethodHandles.lookup;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -8,7 +16,6 @@ import io.quorate.models.core.RolloutWave;
 import io.quorate.models.core.VersionRollout;
 import io.quorate.replication.checkpoint.CheckpointId;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +38,11 @@ enum ModelEntryCodec implements Codec<ModelEntry> {
   INSTANCE;
 
   private static final int VERSION = 1;
+  private static final Codec<List<Double>> STEPS = list("steps", 8, FLOAT64);
+  private static final Codec<ModelEntry.Kind> KIND =
+      oneOf("kind", List.of(ModelEntry.Kind.values()));
+  private static final Codec<List<ModelEntry.Event>> HISTORY =
+      list("events", 11, record(lookup(), ModelEntry.Event.class, INT64, KIND, TEXT, TEXT));
 
   @Override
   public void write(ByteWriter out, ModelEntry entry) {
@@ -40,11 +52,7 @@ enum ModelEntryCodec implements Codec<ModelEntry> {
     entry.versions().forEach((version, files) -> out.text(version).text(files.toString()));
     out.bool(entry.release().isPresent());
     entry.release().ifPresent(release -> writeRelease(out, release));
-    out.varint(entry.history().size());
-    for (ModelEntry.Event event : entry.history()) {
-      out.int64(event.wallMillis()).int8(event.kind().ordinal());
-      out.text(event.version()).text(event.detail());
-    }
+    HISTORY.write(out, entry.history());
   }
 
   private static void writeRelease(ByteWriter out, VersionRollout release) {
@@ -54,8 +62,7 @@ enum ModelEntryCodec implements Codec<ModelEntry> {
   }
 
   static void writeOptions(ByteWriter out, ReleaseOptions options) {
-    out.varint(options.steps().size());
-    options.steps().forEach(out::float64);
+    STEPS.write(out, options.steps());
     out.varint(options.stepTime().toNanos()).varint(options.minCalls());
     out.float64(options.maxSlowdown()).varint(options.patience().toNanos());
   }
@@ -73,15 +80,8 @@ enum ModelEntryCodec implements Codec<ModelEntry> {
     }
     Optional<VersionRollout> release =
         in.bool() ? Optional.of(readRelease(in, releases)) : Optional.empty();
-    List<ModelEntry.Event> history = new ArrayList<>();
-    ModelEntry.Kind[] kinds = ModelEntry.Kind.values();
-    for (int left = in.count(11, "events"); left > 0; left--) {
-      history.add(
-          new ModelEntry.Event(
-              in.int64(), kinds[in.varint(kinds.length - 1, "kind")], in.text(), in.text()));
-    }
     return new ModelEntry(
-        name, versions, main, previous, release, releases, history, Optional.empty());
+        name, versions, main, previous, release, releases, HISTORY.read(in), Optional.empty());
   }
 
   private static VersionRollout readRelease(ByteReader in, long id) {
@@ -94,12 +94,8 @@ enum ModelEntryCodec implements Codec<ModelEntry> {
   }
 
   static ReleaseOptions readOptions(ByteReader in) {
-    List<Double> steps = new ArrayList<>();
-    for (int left = in.count(8, "steps"); left > 0; left--) {
-      steps.add(in.float64());
-    }
     return new ReleaseOptions(
-        steps,
+        STEPS.read(in),
         Duration.ofNanos(in.varint()),
         in.varint(Integer.MAX_VALUE, "minCalls"),
         in.float64(),

@@ -1,11 +1,13 @@
 package io.quorate.models;
 
+import static io.quorate.core.codec.format.Formats.TEXT;
+import static io.quorate.core.codec.format.Formats.sortedMap;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
 import io.quorate.models.core.ModelEntry;
-import io.quorate.models.core.RegistryListCodec;
 import java.util.Map;
-import java.util.TreeMap;
 
 /**
  * One model in a replica's copy of the catalog.
@@ -14,17 +16,15 @@ import java.util.TreeMap;
  * @param digests the {@linkplain ModelVersionManifest#digest digest} of each version in use
  */
 record ModelListing(ModelEntry entry, long revision, Map<String, String> digests) {
+  private static final Codec<Map<String, String>> DIGESTS = sortedMap("digests", 2, TEXT, TEXT);
+
   String name() {
     return entry.name();
   }
 
   /** Writes {@code rollout | varint revision | list of (text version, text digest)}. */
   void writeAfterEntry(ByteWriter out) {
-    RolloutCodec.write(out, entry).varint(revision);
-    RegistryListCodec.write(
-        out,
-        new TreeMap<>(digests).entrySet(),
-        each -> out.text(each.getKey()).text(each.getValue()));
+    DIGESTS.write(RolloutCodec.write(out, entry).varint(revision), digests);
   }
 
   static ModelListing readAfter(ModelEntry entry, ByteReader in) {
@@ -32,11 +32,6 @@ record ModelListing(ModelEntry entry, long revision, Map<String, String> digests
     entry.inUse().forEach(version -> ModelNameValidator.check(entry.name(), version));
     ModelEntry whole = RolloutCodec.read(in, entry);
     whole.fallback().ifPresent(version -> ModelNameValidator.check(entry.name(), version));
-    long revision = in.varint();
-    Map<String, String> digests = new TreeMap<>();
-    for (int left = in.count(2, "digests"); left > 0; left--) {
-      digests.put(in.text(), in.text());
-    }
-    return new ModelListing(whole, revision, digests);
+    return new ModelListing(whole, in.varint(), DIGESTS.read(in));
   }
 }

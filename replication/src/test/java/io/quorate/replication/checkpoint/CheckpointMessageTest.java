@@ -30,6 +30,25 @@ class CheckpointMessageTest {
   }
 
   @Test
+  void the_messages_about_copies_and_pins_keep_their_bytes() {
+    CheckpointId id = new CheckpointId(7, NodeId.of("n"));
+
+    assertForm(new CheckpointMessage.ListAll(), new byte[] {1, 1});
+    assertForm(new CheckpointMessage.Begin(id), new byte[] {1, 2, 7, 1, 'n'});
+    assertForm(new CheckpointMessage.Describe(id), new byte[] {1, 5, 7, 1, 'n'});
+    assertForm(new CheckpointMessage.Pin(id, "h"), new byte[] {1, 7, 7, 1, 'n', 1, 'h'});
+    assertForm(new CheckpointMessage.Unpin(id, ""), new byte[] {1, 8, 7, 1, 'n', 0});
+    assertForm(new CheckpointMessage.Collect(), new byte[] {1, 9});
+    byte[] chunk = {1, 3, 7, 1, 'n', 1, 'w', 2, 8, 9};
+    assertThat(
+            CheckpointMessage.CODEC.encode(
+                new CheckpointMessage.Chunk(id, "w", 2, new byte[] {8, 9})))
+        .isEqualTo(chunk);
+    assertThat(CheckpointMessage.CODEC.encode(CheckpointMessage.CODEC.decode(chunk)))
+        .isEqualTo(chunk);
+  }
+
+  @Test
   void a_batch_has_only_chunks_and_fetches() {
     byte[] nested = {1, 15, 1, 3, 1, 15, 0};
 

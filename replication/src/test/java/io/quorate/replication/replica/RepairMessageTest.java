@@ -48,6 +48,19 @@ class RepairMessageTest {
         "0110" + listed + "ac02");
   }
 
+  @Test
+  void the_bytes_of_a_descent_through_the_tree_do_not_change() {
+    RepairMessage.Scope scope = new RepairMessage.Scope(1, List.of());
+    assertBytes(new RepairMessage.Children(scope, 2, List.of(300)), "010201000201ac02");
+    assertBytes(new RepairMessage.Fetch(scope, List.of(new Key(new byte[] {9}))), "01040100010109");
+    assertBytes(new RepairMessage.Push(scope, List.of()), "0105010000");
+    assertBytes(new RepairMessage.Cells(List.of()), "010900");
+    assertBytes(new RepairMessage.Taken(), "010a");
+    byte[] hashes = RepairMessage.CODEC.encode(new RepairMessage.Hashes(new long[] {7}));
+    assertThat(HexFormat.of().formatHex(hashes)).isEqualTo("0107" + "01" + "0000000000000007");
+    assertThat(RepairMessage.CODEC.encode(RepairMessage.CODEC.decode(hashes))).isEqualTo(hashes);
+  }
+
   private static void assertBytes(RepairMessage message, String hex) {
     byte[] bytes = RepairMessage.CODEC.encode(message);
     assertThat(HexFormat.of().formatHex(bytes)).isEqualTo(hex);

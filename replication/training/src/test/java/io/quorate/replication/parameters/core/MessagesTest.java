@@ -1,7 +1,9 @@
 package io.quorate.replication.parameters.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.parameters.ParameterTable;
 import io.quorate.replication.training.TrainingOptions;
@@ -9,6 +11,8 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
@@ -104,6 +108,73 @@ class MessagesTest {
             "010a" + "010000000000000005" + "020000803f00000040" + "01" + "0000000000000000");
     assertThat(hex.formatHex(new ParameterResponse.Described("t", "why").encode()))
         .isEqualTo("0109" + "0174" + "03776879");
+  }
+
+  @Test
+  void a_table_shard_or_slot_that_the_job_lacks_is_malformed() {
+    for (ParameterRequest question :
+        List.of(
+            new ParameterRequest.Fetch(7, 300, 1, KEYS),
+            ParameterRequest.add(7, 300, 1, JOB.shards, 0.5, 1, out -> out.varint(0)),
+            new ParameterRequest.Copy(7, 1, 4, 400),
+            new ParameterRequest.Look(SNAPSHOT, 1, KEYS),
+            new ParameterRequest.Renew(SNAPSHOT, SNAPSHOT, 1, KEYS),
+            new ParameterRequest.Put(7, 300, 1, KEYS, new float[6]),
+            new ParameterRequest.Scan(SNAPSHOT, 1, 3, -7),
+            new ParameterRequest.Scan(SNAPSHOT, 0, 4, -7))) {
+      assertThatThrownBy(() -> ParameterRequest.decode(question.encode(), JOB))
+          .isInstanceOf(MalformedException.class)
+          .hasMessageContaining("must be below");
+    }
+  }
+
+  @Test
+  void a_status_and_a_plan_keep_their_bytes() {
+    String one = "0000000000000001";
+    String snapshot = "0000000000000003" + "00000000000000c8" + "00000001";
+    BitSet some = BitSet.valueOf(new long[] {5});
+    byte[] hello =
+        new ParameterRequest.Hello(
+                "d",
+                new RowServerStatus(
+                    true, false, 1, 1, 2, some, Map.of(SNAPSHOT, some), new byte[] {9}))
+            .encode();
+    List<Optional<NodeId>> sources = List.of(Optional.of(NodeId.of("n")), Optional.empty());
+    byte[] planned =
+        new ParameterResponse.Planned(
+                new SlotAssignmentPlan(
+                    1,
+                    1,
+                    true,
+                    false,
+                    SNAPSHOT,
+                    SNAPSHOT,
+                    SNAPSHOT,
+                    List.of(SNAPSHOT),
+                    4,
+                    "p",
+                    new byte[] {9},
+                    2,
+                    some,
+                    sources))
+            .encode();
+
+    assertThat(HexFormat.of().formatHex(hello))
+        .isEqualTo(
+            "01000164" + "0100" + one + one + "02" + "0105" + "01" + snapshot + "0105" + "0109");
+    assertThat(HexFormat.of().formatHex(planned))
+        .isEqualTo(
+            "0100"
+                + one
+                + one
+                + "0100"
+                + snapshot.repeat(3)
+                + "01"
+                + snapshot
+                + "0401700109020105"
+                + "01016e020100");
+    assertThat(ParameterRequest.decode(hello, JOB).encode()).isEqualTo(hello);
+    assertThat(ParameterResponse.decode(planned).encode()).isEqualTo(planned);
   }
 
   @Test
