@@ -43,7 +43,7 @@ import java.util.List;
  * Encodes a message as {@code int8 version, 1 | int8 type}, followed by the components of its
  * record in their order. Processes are {@code int64}, other numbers {@code varint}, names and
  * addresses {@code text}, and lists as in {@link Formats#list}. Replicas of 0.4.0 send their
- * outcomes after the counts of a trial, where they are ignored.
+ * outcomes after the counts of a trial, where only their presence is noted.
  */
 enum RegistryMessageCodec implements Codec<RegistryMessage> {
   INSTANCE;

@@ -170,16 +170,33 @@ public final class ReleaseCore {
             || nowNanos - calledNanos >= shortestNanos
             || isOverdue;
     return !step.stays() && isOver && leases.isComplete() && nowNanos - phaseNanos >= shortestNanos
-        ? new TrialDecision.Advance()
+        ? onceJudged(new TrialDecision.Advance(), leases)
         : new TrialDecision.Wait(
             total.get(Count.CALLS) + " calls, " + total.get(Count.FAILED_ALONE) + " failed");
+  }
+
+  /** Outcomes that cannot be judged might condemn the version, so it gets no further users. */
+  private TrialDecision onceJudged(TrialDecision progress, ReplicaLeaseTable leases) {
+    for (ReplicaLeaseTable.Lease lease : leases.all()) {
+      if (lease.isRunning()
+          && !id.stable().isEmpty()
+          && lease
+              .state
+              .trial(name, id)
+              .filter(its -> its.tally().hasUnreadOutcomes())
+              .isPresent()) {
+        return new TrialDecision.Wait(
+            "replica " + lease.node + " reports outcomes as 0.4.0 does; upgrade it");
+      }
+    }
+    return progress;
   }
 
   private TrialDecision onProbation(Probation probation, ReplicaLeaseTable leases) {
     TrialTally own = total.since(beforePhase);
     if (leases.isComplete()
         && hasServed(probation.options(), own, leases.nowNanos() - phaseNanos)) {
-      return new TrialDecision.Pass();
+      return onceJudged(new TrialDecision.Pass(), leases);
     }
     int needed = probation.options().probationCalls();
     String progress =

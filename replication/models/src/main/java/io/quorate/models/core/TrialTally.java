@@ -48,8 +48,15 @@ public final class TrialTally {
 
   private final long[] counts;
 
+  private final boolean hasUnreadOutcomes;
+
   private TrialTally(long[] counts) {
+    this(counts, false);
+  }
+
+  private TrialTally(long[] counts, boolean hasUnreadOutcomes) {
     this.counts = counts;
+    this.hasUnreadOutcomes = hasUnreadOutcomes;
   }
 
   private static TrialTally of(IntToLongFunction count) {
@@ -91,7 +98,12 @@ public final class TrialTally {
 
   /** Reads the first numbers; missing counts are 0. */
   public static TrialTally ofNumbers(List<Long> sent) {
-    return of(i -> i < sent.size() ? sent.get(i) : 0);
+    return new TrialTally(of(i -> i < sent.size() ? sent.get(i) : 0).counts, sent.size() > SIZE);
+  }
+
+  /** True if a replica of 0.4.0 has sent outcomes after the counts. They cannot be judged. */
+  boolean hasUnreadOutcomes() {
+    return hasUnreadOutcomes;
   }
 
   @Override

@@ -96,6 +96,19 @@ class ReleaseCoreTest {
   }
 
   @Test
+  void a_trial_waits_for_the_upgrade_of_a_replica_whose_outcomes_it_cannot_judge() {
+    TrialTally good = pairs(100_000, 0, 0);
+    List<Long> withOutcomes = new ArrayList<>(good.toNumbers());
+    withOutcomes.addAll(List.of(0L, 1L, 0L, 0L, 0L));
+    all(2, i -> i == 0 ? good : TrialTally.ofNumbers(withOutcomes));
+    assertThat(run(CANARY, 3_600))
+        .isEqualTo(new TrialDecision.Wait("replica n1 reports outcomes as 0.4.0 does; upgrade it"));
+
+    all(2, i -> TrialTally.ofNumbers(good.toNumbers()));
+    assertThat(run(CANARY, 2)).isEqualTo(new TrialDecision.Advance());
+  }
+
+  @Test
   void failures_that_no_replica_could_judge_alone_add_up() {
     all(1, i -> pairs(20, 1, 0));
     assertThat(run(CANARY, 1)).isInstanceOf(TrialDecision.Wait.class);
