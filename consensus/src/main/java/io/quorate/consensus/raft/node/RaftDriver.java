@@ -531,53 +531,43 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   private void perform(Effect effect) {
-    if (effect instanceof Effect.Send e) {
-      if (e.barrier() > 0 || !chains.take(e.to(), e.message())) {
-        sender.send(e, journal.durablePersist());
+    switch (effect) {
+      case Effect.Send e -> {
+        if (e.barrier() > 0 || !chains.take(e.to(), e.message())) {
+          sender.send(e, journal.durablePersist());
+        }
       }
-    } else if (effect instanceof Effect.Persist e) {
-      persist(e);
-    } else if (effect instanceof Effect.Apply e) {
-      applier.apply(e.firstIndex(), e.entries(), proposals.committed(e.firstIndex(), e.entries()));
-      snapshots.grew(e.bytes());
-      schedule.committed(e.bytes());
-      comparison.committed();
-    } else if (effect instanceof Effect.AwaitApplied e) {
-      reader.awaitApplied(e.bytes());
-    } else if (effect instanceof Effect.Load e) {
-      reader.load(e);
-    } else if (effect instanceof Effect.Accepted e) {
-      proposals.accepted(e.firstIndex(), e.term());
-    } else if (effect instanceof Effect.Refused e) {
-      proposals.refused("refused: " + e.reason() + diagnosis.trouble());
-    } else if (effect instanceof Effect.ReadReady e) {
-      requestRouter.reads().ready(e.id(), e.index());
-    } else if (effect instanceof Effect.ReadFailed e) {
-      requestRouter.reads().failed(e.id());
-    } else if (effect instanceof Effect.Became e) {
-      became(e);
-    } else if (effect instanceof Effect.Reconfigured e) {
-      comparison.reconfigured();
-      chains.reset();
-      sender.reserveConnections(core.log().configuration());
-      logChange(
-          core.role() == Role.LEADER && e.index() > BOOTSTRAP_INDEX,
-          "raft members changed group={} index={} members={}",
-          group.name(),
-          e.index(),
-          e.configuration());
-    } else if (effect instanceof Effect.ChangeEnded e) {
-      calls.changeEnded(e.refusal());
-    } else if (effect instanceof Effect.TransferEnded e) {
-      calls.transferEnded(e.handedOver());
-    } else if (effect instanceof Effect.SendChunk e) {
-      snapshots.sender().sendChunk(e);
-    } else if (effect instanceof Effect.StoreChunk e) {
-      snapshots.storeChunk(e);
-    } else if (effect instanceof Effect.Restore e) {
-      snapshots.restore(e);
-    } else {
-      throw new AssertionError("unhandled effect " + effect);
+      case Effect.Persist e -> persist(e);
+      case Effect.Apply e -> {
+        applier.apply(
+            e.firstIndex(), e.entries(), proposals.committed(e.firstIndex(), e.entries()));
+        snapshots.grew(e.bytes());
+        schedule.committed(e.bytes());
+        comparison.committed();
+      }
+      case Effect.AwaitApplied e -> reader.awaitApplied(e.bytes());
+      case Effect.Load e -> reader.load(e);
+      case Effect.Accepted e -> proposals.accepted(e.firstIndex(), e.term());
+      case Effect.Refused e -> proposals.refused("refused: " + e.reason() + diagnosis.trouble());
+      case Effect.ReadReady(long id, long index) -> requestRouter.reads().ready(id, index);
+      case Effect.ReadFailed(long id) -> requestRouter.reads().failed(id);
+      case Effect.Became e -> became(e);
+      case Effect.Reconfigured e -> {
+        comparison.reconfigured();
+        chains.reset();
+        sender.reserveConnections(core.log().configuration());
+        logChange(
+            core.role() == Role.LEADER && e.index() > BOOTSTRAP_INDEX,
+            "raft members changed group={} index={} members={}",
+            group.name(),
+            e.index(),
+            e.configuration());
+      }
+      case Effect.ChangeEnded e -> calls.changeEnded(e.refusal());
+      case Effect.TransferEnded e -> calls.transferEnded(e.handedOver());
+      case Effect.SendChunk e -> snapshots.sender().sendChunk(e);
+      case Effect.StoreChunk e -> snapshots.storeChunk(e);
+      case Effect.Restore e -> snapshots.restore(e);
     }
   }
 

@@ -113,63 +113,63 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   }
 
   public List<Effect> step(Input input) {
-    if (input instanceof Asked asked) {
-      asked(asked);
-    } else if (input instanceof Tick tick) {
-      tick(tick.nowNanos());
-    } else if (input instanceof Resumed resumed) {
-      admission.resume(resumed.data());
-    } else if (input instanceof Numbered numbered) {
-      admission.requireRun(numbered.run());
-    } else if (input instanceof UsedUp used) {
-      buffers.usedUp(used.results());
-      if (scheduler instanceof LockStepScheduler steps) {
-        steps.usedUp(used.results().size());
-        handOut(lastNanos);
+    switch (input) {
+      case Asked asked -> asked(asked);
+      case Tick tick -> tick(tick.nowNanos());
+      case Resumed resumed -> admission.resume(resumed.data());
+      case Numbered numbered -> admission.requireRun(numbered.run());
+      case UsedUp used -> {
+        buffers.usedUp(used.results());
+        if (scheduler instanceof LockStepScheduler steps) {
+          steps.usedUp(used.results().size());
+          handOut(lastNanos);
+        }
       }
-    } else if (input instanceof Checkpoint checkpoint) {
-      scheduler.request(checkpoint.factor());
-    } else if (input instanceof Disconnected gone) {
-      scheduler.peers.active().remove(gone.worker());
-      // An answer to a parked request would be lost with the connection.
-      unpark(gone.worker(), new TrainingMessage.Idle());
-      if (heardNanos.containsKey(gone.worker())) {
-        scheduler.disconnect(gone.worker(), gone.nowNanos());
-        handOut(gone.nowNanos());
+      case Checkpoint checkpoint -> scheduler.request(checkpoint.factor());
+      case Disconnected gone -> {
+        scheduler.peers.active().remove(gone.worker());
+        // An answer to a parked request would be lost with the connection.
+        unpark(gone.worker(), new TrainingMessage.Idle());
+        if (heardNanos.containsKey(gone.worker())) {
+          scheduler.disconnect(gone.worker(), gone.nowNanos());
+          handOut(gone.nowNanos());
+        }
       }
-    } else if (input instanceof Gathered gathered && scheduler instanceof LockStepScheduler steps) {
-      steps.gathered(gathered);
-    } else if (input instanceof GatherFailed failed
-        && scheduler instanceof LockStepScheduler steps) {
-      steps.gatherFailed(failed);
-      handOut(failed.nowNanos());
-    } else if (input instanceof RosterAnswered answer
-        && scheduler instanceof ReplicaScheduler steps) {
-      steps.answered(answer);
-      handOut(answer.nowNanos());
-    } else if (input instanceof StateCopied copied && scheduler instanceof ReplicaScheduler steps) {
-      steps.copied(copied);
-      handOut(copied.nowNanos());
-    } else if (input instanceof Outdated outdated && scheduler instanceof ReplicaScheduler steps) {
-      steps.outdated(outdated.worker(), outdated.nowNanos());
-      handOut(outdated.nowNanos());
-    } else if (input instanceof Reduced reduced) {
-      scheduler.reduced(reduced, heardNanos.size());
-      scheduler.suspensions.reduced();
-      handOut(reduced.nowNanos());
-    } else if (input instanceof Spoiled spoiled) {
-      scheduler.spoiled(spoiled);
-      handOut(spoiled.nowNanos());
-    } else if (input instanceof ReduceFailed failed) {
-      scheduler.broken(failed);
-    } else if (input instanceof Finish finish) {
-      scheduler.finish();
-      handOut(finish.nowNanos());
-    } else if (input instanceof Settled settled) {
-      keepsWorkers = false;
-      handOut(settled.nowNanos());
-    } else {
-      throw new AssertionError("unhandled input " + input);
+      case Gathered gathered -> ((LockStepScheduler) scheduler).gathered(gathered);
+      case GatherFailed failed -> {
+        ((LockStepScheduler) scheduler).gatherFailed(failed);
+        handOut(failed.nowNanos());
+      }
+      case RosterAnswered answer -> {
+        ((ReplicaScheduler) scheduler).answered(answer);
+        handOut(answer.nowNanos());
+      }
+      case StateCopied copied -> {
+        ((ReplicaScheduler) scheduler).copied(copied);
+        handOut(copied.nowNanos());
+      }
+      case Outdated outdated -> {
+        ((ReplicaScheduler) scheduler).outdated(outdated.worker(), outdated.nowNanos());
+        handOut(outdated.nowNanos());
+      }
+      case Reduced reduced -> {
+        scheduler.reduced(reduced, heardNanos.size());
+        scheduler.suspensions.reduced();
+        handOut(reduced.nowNanos());
+      }
+      case Spoiled spoiled -> {
+        scheduler.spoiled(spoiled);
+        handOut(spoiled.nowNanos());
+      }
+      case ReduceFailed failed -> scheduler.broken(failed);
+      case Finish finish -> {
+        scheduler.finish();
+        handOut(finish.nowNanos());
+      }
+      case Settled settled -> {
+        keepsWorkers = false;
+        handOut(settled.nowNanos());
+      }
     }
     if (scheduler.isOver()) {
       buffers.release();
