@@ -89,6 +89,11 @@ jobs:
       - name: Use the Maven of releases
         run: |
           .mvn/mvnw --batch-mode --version | sed -n 's#^Maven home: \(.*\)#\1/bin#p' >> "$GITHUB_PATH"
+      - name: Install micromamba, which fetches the servers of Kubernetes
+        if: matrix.parts == 'kubernetes'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: bash .ci/run all ${{ matrix.parts }}
       - uses: actions/upload-artifact@v7
         if: failure()

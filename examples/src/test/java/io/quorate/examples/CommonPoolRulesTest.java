@@ -1,22 +1,28 @@
 package io.quorate.examples;
 
-import static io.quorate.examples.LibraryClasses.classes;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.tngtech.archunit.core.domain.JavaAccess;
-import com.tngtech.archunit.core.domain.JavaClass;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
 import java.io.IOException;
+import java.lang.classfile.ClassFile;
+import java.lang.classfile.ClassModel;
+import java.lang.classfile.CodeElement;
+import java.lang.classfile.CodeModel;
+import java.lang.classfile.MethodModel;
+import java.lang.classfile.constantpool.MemberRefEntry;
+import java.lang.classfile.constantpool.MethodHandleEntry;
+import java.lang.classfile.instruction.InvokeDynamicInstruction;
+import java.lang.classfile.instruction.InvokeInstruction;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Collection;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -51,30 +57,54 @@ class CommonPoolRulesTest {
     }
 
     assertThat(modules).hasSizeGreaterThan(LibraryModules.FOLDERS.size());
-    assertThat(modules)
-        .flatMap(module -> uses(new ClassFileImporter().importPath(module)))
-        .isEmpty();
+    for (Path module : modules) {
+      try (Stream<Path> files = Files.walk(module)) {
+        assertThat(files.filter(file -> file.toString().endsWith(".class")))
+            .flatMap(CommonPoolRulesTest::uses)
+            .isEmpty();
+      }
+    }
   }
 
   @Test
-  void each_use_is_found_where_it_is_planted() {
-    assertThat(uses(classes(Culprit.class))).hasSize(5);
+  void each_use_is_found_where_it_is_planted() throws IOException {
+    String file = Culprit.class.getName().replace('.', '/') + ".class";
+
+    assertThat(uses(Path.of("target/test-classes", file))).hasSize(6);
   }
 
-  private static List<String> uses(Collection<JavaClass> classes) {
-    return classes.stream()
-        .flatMap(each -> each.getAccessesFromSelf().stream())
-        .filter(
-            access -> usesPool(access) && !access.getOrigin().getFullName().startsWith(PERMITTED))
-        .map(JavaAccess::getDescription)
-        .toList();
+  private static List<String> uses(Path file) throws IOException {
+    ClassModel type = ClassFile.of().parse(file);
+    List<String> uses = new ArrayList<>();
+    for (MethodModel method : type.methods()) {
+      String origin =
+          type.thisClass().asInternalName().replace('/', '.') + "." + method.methodName();
+      method.code().stream()
+          .flatMap(CodeModel::elementStream)
+          .flatMap(CommonPoolRulesTest::targets)
+          .filter(target -> usesPool(target) && !origin.startsWith(PERMITTED))
+          .forEach(target -> uses.add(origin + " calls " + target.name()));
+    }
+    return uses;
   }
 
-  private static boolean usesPool(JavaAccess<?> access) {
-    String target = access.getTargetOwner().getName() + "." + access.getName();
-    return ALWAYS.matcher(target).matches()
-        || (WITHOUT_EXECUTOR.matcher(target).matches()
-            && !access.getTarget().getFullName().contains("java.util.concurrent.Executor"));
+  /** The method that an instruction calls, or that its method reference names. */
+  private static Stream<MemberRefEntry> targets(CodeElement instruction) {
+    return switch (instruction) {
+      case InvokeInstruction call -> Stream.of(call.method());
+      case InvokeDynamicInstruction link ->
+          link.invokedynamic().bootstrap().arguments().stream()
+              .filter(MethodHandleEntry.class::isInstance)
+              .map(handle -> ((MethodHandleEntry) handle).reference());
+      default -> Stream.empty();
+    };
+  }
+
+  private static boolean usesPool(MemberRefEntry target) {
+    String name = target.owner().asInternalName().replace('/', '.') + "." + target.name();
+    return ALWAYS.matcher(name).matches()
+        || (WITHOUT_EXECUTOR.matcher(name).matches()
+            && !target.type().stringValue().matches(".*Executor;.*\\).*"));
   }
 
   private static final class Culprit {
@@ -86,6 +116,7 @@ class CommonPoolRulesTest {
           CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS),
           ForkJoinPool.commonPool(),
           Stream.of(1).parallel(),
+          (Supplier<ForkJoinPool>) ForkJoinPool::commonPool,
           CompletableFuture.runAsync(() -> {}, Runnable::run));
     }
   }
