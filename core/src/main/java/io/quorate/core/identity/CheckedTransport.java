@@ -84,6 +84,11 @@ record CheckedTransport(
   }
 
   @Override
+  public void pinPeer(NodeId peer, Address address) {
+    transport.pinPeer(peer, address);
+  }
+
+  @Override
   public void suggestPeer(NodeId peer, Address address) {
     transport.suggestPeer(peer, address);
   }

@@ -41,6 +41,17 @@ public interface Transport {
   void setPeer(NodeId peer, Address address);
 
   /**
+   * As {@link #setPeer}, for a peer that may be reached only at {@code address}, such as through a
+   * proxy. The built-in transport then ignores {@linkplain #suggestPeer suggestions} for the peer,
+   * including its own announcements, until {@link #setPeer} is called.
+   *
+   * @since 0.5.0
+   */
+  default void pinPeer(NodeId peer, Address address) {
+    setPeer(peer, address);
+  }
+
+  /**
    * Notes where {@code peer} is said to be, for what finds peers by itself. It counts if nobody has
    * {@linkplain #setPeer set} an address; one that was set is tried again after it.
    */

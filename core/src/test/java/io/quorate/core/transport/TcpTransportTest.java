@@ -46,6 +46,25 @@ class TcpTransportTest extends RealTransportConformance {
   }
 
   @Test
+  void a_pinned_peer_is_dialled_at_no_suggested_address_until_it_is_set_again() {
+    Pair pair = pair();
+    Address actual = pair.envB.transport().address();
+    // A node of another name listens there, so the handshake fails.
+    Address other = node(NodeId.of("c"), "test", options()).transport().address();
+    pair.envA.transport().setPeer(B, other);
+    pair.envA.transport().suggestPeer(B, actual);
+
+    pair.envA.transport().pinPeer(B, other);
+    pair.envA.transport().suggestPeer(B, actual);
+
+    Throwable failure = await(pair.a.request(B, bytes("echo:"), LONG).handle((answer, e) -> e));
+    assertThat(failure).isNotNull();
+    pair.envA.transport().setPeer(B, other);
+    pair.envA.transport().suggestPeer(B, actual);
+    assertThat(await(untilAnswered(pair.envA, pair.a, bytes("echo:x")))).isEqualTo(bytes("echo:x"));
+  }
+
+  @Test
   void a_peer_that_has_closed_is_dialled_only_if_there_is_something_to_send() {
     Pair pair = pair();
     pair.envA.transport().removePeer(B);

@@ -253,6 +253,16 @@ final class Link {
         });
   }
 
+  /** The address that was set is the only one to dial. */
+  void pin() {
+    onLoop(
+        () -> {
+          if (addresses.pin() && state != State.CLOSED) {
+            startAnew();
+          }
+        });
+  }
+
   /** The peer is said to be at {@code other}. */
   void suggest(Address other) {
     onLoop(

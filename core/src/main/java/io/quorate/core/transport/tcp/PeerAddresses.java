@@ -13,6 +13,9 @@ final class PeerAddresses {
   /** True if {@link #address} was set explicitly, and not only suggested. */
   private boolean set;
 
+  /** True if suggestions are ignored. */
+  private boolean pinned;
+
   /** Another address suggested for the peer; null if none. */
   private Address suggested;
 
@@ -38,14 +41,23 @@ final class PeerAddresses {
   /** Sets the peer's address; returns whether it has changed. */
   boolean set(Address moved) {
     set = true;
+    pinned = false;
     boolean isOther = !moved.equals(address);
     address = moved;
     return isOther;
   }
 
-  /** Suggests another address, which is tried next; returns false if it is known already. */
+  /** Ignores suggestions until the next {@link #set}; returns whether one was dropped. */
+  boolean pin() {
+    pinned = true;
+    boolean hadSuggestion = suggested != null;
+    suggested = null;
+    return hadSuggestion;
+  }
+
+  /** Suggests another address, which is tried next; returns false if it is known or ignored. */
   boolean suggest(Address other) {
-    if (other.equals(address) || other.equals(suggested)) {
+    if (pinned || other.equals(address) || other.equals(suggested)) {
       return false;
     }
     if (address == null) {

@@ -168,6 +168,14 @@ public final class TcpTransport
   }
 
   @Override
+  public synchronized void pinPeer(NodeId peer, Address address) {
+    setPeer(peer, address);
+    if (!closed) {
+      links.get(peer).pin();
+    }
+  }
+
+  @Override
   public synchronized void suggestPeer(NodeId peer, Address address) {
     Objects.requireNonNull(address, "address");
     if (closed || peer.equals(self())) {
