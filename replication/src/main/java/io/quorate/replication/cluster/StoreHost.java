@@ -234,21 +234,24 @@ public final class StoreHost {
     BackgroundFailureLogger.watch(
         scope,
         "check the generation",
-        opened.thenCompose(node -> {
-          if (node.generation() >= current) {
-            return CompletableFuture.allOf();
-          }
-          node.outcome()
-              .completeExceptionally(
-                  new StorageException(
-                      "the directories "
-                          + spec.directories()
-                          + " belong to a store that was dropped; delete them, and start this"
-                          + " node again"));
-          // The store stays registered, so that probes and operators see the failure.
-          scope.close();
-          return node.shutdown();
-        }));
+        // The store's end reports a failed opening.
+        opened
+            .exceptionally(failure -> null)
+            .thenCompose(node -> {
+              if (node == null || node.generation() >= current) {
+                return CompletableFuture.allOf();
+              }
+              node.outcome()
+                  .completeExceptionally(
+                      new StorageException(
+                          "the directories "
+                              + spec.directories()
+                              + " belong to a store that was dropped; delete them, and start this"
+                              + " node again"));
+              // The store stays registered, so that probes and operators see the failure.
+              scope.close();
+              return node.shutdown();
+            }));
   }
 
   /** Closes {@code registration} when the store closes, before the earlier ones. */
