@@ -169,9 +169,7 @@
             <include>cli/TemporaryDirectory.java</include>
             <include>Visits.java</include>
             <include>tabular/CsvFile.java</include>
-            <include>tabular/NumberStyle.java</include>
             <include>tabular/TableException.java</include>
-            <include>tabular/TextFile.java</include>
           </includes>
         </configuration>
       </plugin>

@@ -6,9 +6,15 @@ import io.quorate.replication.data.ExampleFormat;
 import io.quorate.replication.data.ExampleReader;
 import io.quorate.replication.data.FilePosition;
 import java.io.ByteArrayInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.text.Normalizer;
 import java.util.ArrayList;
@@ -18,6 +24,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.ZipException;
 
 /**
  * The lines of a CSV file as people save it: separated by commas, semicolons, tabs or bars, quoted
@@ -64,12 +72,11 @@ public record CsvFile(Path file, char separator, List<Line> lines) {
    * @throws TableException if the file cannot be read or has no table
    */
   public static CsvFile read(Path file) {
-    byte[] text = TextFile.read(file).getBytes(StandardCharsets.UTF_8);
     List<Line> lines = new ArrayList<>();
     char separator = ',';
     try {
       ExampleReader<CsvLine> rows =
-          ExampleFormat.csvLines().open(new ByteArrayInputStream(text), FilePosition.BEGIN);
+          ExampleFormat.csvLines().open(asUtf8(unpacked(file)), FilePosition.BEGIN);
       for (Optional<CsvLine> row = rows.next(); row.isPresent(); row = rows.next()) {
         separator = row.get().separator();
         List<String> cells = row.get().cells().stream().map(CsvFile::strip).toList();
@@ -77,11 +84,46 @@ public record CsvFile(Path file, char separator, List<Line> lines) {
       }
     } catch (BrokenExampleException e) {
       throw new TableException(file + ": line " + e.line() + ": " + e.getMessage());
+    } catch (NoSuchFileException e) {
+      throw new TableException(file + ": no such file");
+    } catch (ZipException | EOFException e) {
+      throw new TableException(file + ": damaged gzip: " + e.getMessage());
+    } catch (CharacterCodingException e) {
+      throw new TableException(file + ": not UTF-16: save the file in UTF-8");
     } catch (IOException e) {
       throw new TableException(file + ": " + e.getMessage());
+    } catch (OutOfMemoryError e) {
+      lines.clear();
+      throw new TableException(file + ": too large for the memory of this process");
     }
     lines.removeIf(Line::isBlank);
     return new CsvFile(file, separator, table(file, lines));
+  }
+
+  private static byte[] unpacked(Path file) throws IOException {
+    byte[] bytes = Files.readAllBytes(file);
+    if (bytes.length < 2 || bytes[0] != 0x1f || bytes[1] != (byte) 0x8b) {
+      return bytes;
+    }
+    try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(bytes))) {
+      return in.readAllBytes();
+    }
+  }
+
+  /** Spreadsheets also save UTF-16, which has a byte-order mark or a zero in every other byte. */
+  private static InputStream asUtf8(byte[] bytes) throws CharacterCodingException {
+    int[] zeros = new int[2];
+    int looked = Math.min(bytes.length, 1_000);
+    IntStream.range(0, looked).filter(i -> bytes[i] == 0).forEach(i -> zeros[i % 2]++);
+    int mark = looked < 2 ? 0 : (bytes[0] & 0xff) << 8 | bytes[1] & 0xff;
+    boolean big = mark == 0xfeff || zeros[0] > looked / 4 && zeros[1] == 0;
+    boolean little = mark == 0xfffe || zeros[1] > looked / 4 && zeros[0] == 0;
+    if (!big && !little) {
+      return new ByteArrayInputStream(bytes);
+    }
+    Charset charset = big ? StandardCharsets.UTF_16BE : StandardCharsets.UTF_16LE;
+    String text = charset.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+    return new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8));
   }
 
   /** Splits one line of such a table, separated by commas. */

@@ -102,7 +102,7 @@ class TableReaderTest {
         .hasMessageEndingWith("none.csv: no such file");
     Path binary = file(new byte[] {'a', ',', 'b', '\n', (byte) 0xff, 0});
     assertThatThrownBy(() -> TableReader.read(binary))
-        .hasMessageContaining("line 2: not UTF-8: save the file in UTF-8");
+        .hasMessageContaining("line 2: not UTF-8");
     assertThatThrownBy(() -> TableReader.read(file("PK\3\4...".getBytes(UTF_8))))
         .hasMessageContaining("a zip archive or a workbook");
     assertThatThrownBy(() -> TableReader.read(directory)).isInstanceOf(TableException.class);
