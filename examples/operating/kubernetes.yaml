@@ -85,10 +85,14 @@ spec:
             - -Dsun.net.inetaddr.ttl=2
             - -jar
             - /examples.jar
-            - member
-            - --node=$(POD_NAME)=$(POD_NAME).quorate:7101
+            - node
+            - --id=$(POD_NAME)
             # The initial members. Do not edit this setting when you scale.
-            - --founders=quorate-0=quorate-0.quorate:7101,quorate-1=quorate-1.quorate:7101,quorate-2=quorate-2.quorate:7101
+            - --cluster=quorate-0=quorate-0.quorate:7101,quorate-1=quorate-1.quorate:7101,quorate-2=quorate-2.quorate:7101
+            # Further pods wait until they are added.
+            - --join
+            # Nodes then follow a pod to its new address, without waiting for DNS.
+            - --peers=quorate:7101
             # IPv6 addresses need the brackets, and IPv4 addresses may have them.
             - --listen=[$(POD_IP)]:7101
             - --http=[$(POD_IP)]:8101

@@ -2,12 +2,6 @@
 module io.quorate.examples {
   requires com.fasterxml.jackson.annotation;
   requires info.picocli;
-  requires io.netty.buffer;
-  requires io.netty.codec;
-  requires io.netty.codec.http;
-  requires io.netty.common;
-  requires io.netty.handler;
-  requires io.netty.transport;
   requires io.quorate.consensus;
   requires io.quorate.core;
   requires io.quorate.models;
@@ -32,8 +26,6 @@ module io.quorate.examples {
   opens io.quorate.examples.gateway to
       info.picocli;
   opens io.quorate.examples.jobs to
-      info.picocli;
-  opens io.quorate.examples.member to
       info.picocli;
   opens io.quorate.examples.node to
       info.picocli;

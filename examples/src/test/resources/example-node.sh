@@ -1,67 +1,53 @@
 #!/usr/bin/env bash
-# Operates example nodes as their --help describes. OperatingGuideTest runs this session, and checks
-# the output of each command that ends with a comment "prints".
+# Operates example nodes with the command line. OperatingGuideTest runs this session, and checks the
+# output of each command that ends with a comment "prints".
 
+members=n1=127.0.0.1:7101,n2=127.0.0.1:7102,n3=127.0.0.1:7103
+export QUORATE_ADDRESS=127.0.0.1:7101
+
+quorate() { java -jar consensus/adapters/cli/target/quorate-cli.jar "$@"; }
 node() { # node ID ARGUMENTS: starts a node in the background, its output in ID.log
-  java -Xmx256m -jar examples/target/examples.jar node --id "$1" --dir "$1" "${@:2}" >> "$1.log" 2>&1 &
+  java -Xmx256m -jar examples/target/examples.jar node --id "$1" --dir "$1" --cluster $members "${@:2}" >> "$1.log" 2>&1 &
   echo $! > "$1.pid"
 }
 stop() { kill "$(cat "$1.pid")"; while kill -0 "$(cat "$1.pid")" 2> /dev/null; do sleep 0.1; done; }
-ready() { until curl -sf -o /dev/null "$1/ready"; do sleep 0.5; done; }
+ask() { until curl -sf "$@"; do sleep 0.5; done; }
 
 # Start
-members=n1=127.0.0.1:7101,n2=127.0.0.1:7102,n3=127.0.0.1:7103
-node n1 --listen 127.0.0.1:7101 --http 127.0.0.1:8101 --cluster $members
-node n2 --listen 127.0.0.1:7102 --http 127.0.0.1:8102 --cluster $members
-node n3 --listen 127.0.0.1:7103 --http 127.0.0.1:8103 --cluster $members
-ready 127.0.0.1:8101
-curl -s -X PUT -d hello 127.0.0.1:8101/strong/greeting
-curl -s -X PUT -d 1815 127.0.0.1:8102/quorum/ada
-curl -s 127.0.0.1:8103/strong/greeting # prints hello
+node n1 --listen 127.0.0.1:7101 --http 127.0.0.1:8101
+node n2 --listen 127.0.0.1:7102 --http 127.0.0.1:8102
+node n3 --listen 127.0.0.1:7103 --http 127.0.0.1:8103
+ask 127.0.0.1:8101/ready
+ask -X PUT -d hello 127.0.0.1:8101/strong/greeting
+ask -X PUT -d 1815 127.0.0.1:8102/quorum/ada
+ask -X PUT -d today 127.0.0.1:8103/eventual/seen
 
-# Add a node
-node n4 --listen 127.0.0.1:7104 --http 127.0.0.1:8104 --join 127.0.0.1:8101
-until grep -q 'join done' n4.log; do sleep 0.5; done
-curl -s 127.0.0.1:8104/quorum/ada # prints 1815
-
-# Remove a node
-phase() { curl -s 127.0.0.1:8101/cluster | grep -o "\"$1\":{[^}]*}" | grep -o '"phase":"[a-z]*"'; }
-until phase n3 | grep -q member; do sleep 0.5; done
-curl -s -X DELETE 127.0.0.1:8101/cluster/n3
-until phase n3 | grep -q removed; do sleep 0.5; done
+# Replace a node; "quorate add" and "quorate remove" work in the same way
+node n4 --listen 127.0.0.1:7104 --http 127.0.0.1:8104 --join
+ask 127.0.0.1:8104/live
+quorate replace n3 n4 --execute
 stop n3
-
-# Move a node to another address
-stop n2
-node n2 --listen 127.0.0.1:7112 --http 127.0.0.1:8102 --cluster $members
-ready 127.0.0.1:8102
-curl -s 127.0.0.1:8102/strong/greeting # prints hello
-
-# Replace a disk
-stop n2
-rm -r n2
-node n2 --listen 127.0.0.1:7112 --http 127.0.0.1:8102 --cluster $members
-ready 127.0.0.1:8102
-curl -s '127.0.0.1:8102/quorum/ada?consistency=linearizable' # prints 1815
+ask 127.0.0.1:8104/quorum/ada # prints 1815
+ask 127.0.0.1:8104/eventual/seen # prints today
 
 # Back up and restore
-curl -sf -o profiles.backup 127.0.0.1:8101/backup/quorum
-node other --listen 127.0.0.1:7105 --http 127.0.0.1:8105 --cluster other=127.0.0.1:7105
-ready 127.0.0.1:8105
-curl -sf -T profiles.backup 127.0.0.1:8105/backup/quorum # prints 1 keys
-curl -s 127.0.0.1:8105/quorum/ada # prints 1815
-stop other
+quorate backup nodes.backup
+for key in strong/greeting quorum/ada eventual/seen; do ask -X PUT -d mistake 127.0.0.1:8101/$key; done
+quorate restore nodes.backup --replace --execute
+ask 127.0.0.1:8102/strong/greeting # prints hello
+ask 127.0.0.1:8102/quorum/ada # prints 1815
+until [ "$(ask 127.0.0.1:8101/eventual/seen)" = today ]; do sleep 0.5; done
 
 # Recover when a majority is lost
 kill -9 "$(cat n2.pid)" "$(cat n4.pid)"
 rm -r n2 n4
-curl -sf -X PUT -d n1 127.0.0.1:8101/recovery/members
-until curl -sf 127.0.0.1:8101/strong/greeting; do sleep 0.5; done
-
-node n2 --listen 127.0.0.1:7102 --http 127.0.0.1:8102 --join 127.0.0.1:8101
-node n4 --listen 127.0.0.1:7104 --http 127.0.0.1:8104 --join 127.0.0.1:8101
-ready 127.0.0.1:8102
-ready 127.0.0.1:8104
-curl -sf -X PUT 127.0.0.1:8102/recovery/keys
-curl -sf -X PUT 127.0.0.1:8104/recovery/keys
-curl -s 127.0.0.1:8102/quorum/ada # prints 1815
+stop n1
+quorate recover n1 --execute
+node n1 --listen 127.0.0.1:7101 --http 127.0.0.1:8101
+ask 127.0.0.1:8101/strong/greeting # prints hello
+node n2 --listen 127.0.0.1:7102 --http 127.0.0.1:8102
+node n4 --listen 127.0.0.1:7104 --http 127.0.0.1:8104 --join
+ask 127.0.0.1:8102/strong/greeting
+ask 127.0.0.1:8104/eventual/seen # prints today
+until curl -sf 127.0.0.1:8104/quorum/ada; do quorate accept-loss quorum --execute || sleep 1; done
+ask 127.0.0.1:8102/quorum/ada # prints 1815

@@ -5,7 +5,6 @@ import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.examples.embeddings.EmbeddingsProgram;
 import io.quorate.examples.gateway.GatewayProgram;
 import io.quorate.examples.jobs.JobsProgram;
-import io.quorate.examples.member.MemberProgram;
 import io.quorate.examples.node.NodeProgram;
 import io.quorate.examples.partition.PartitionProgram;
 import io.quorate.examples.pipeline.PipelineProgram;
@@ -30,7 +29,6 @@ import picocli.CommandLine.Command;
       PlatformProgram.class,
       GatewayProgram.class,
       NodeProgram.class,
-      MemberProgram.class,
       TrainingProgram.class,
       PipelineProgram.class,
       EmbeddingsProgram.class,
@@ -50,7 +48,7 @@ public final class Main implements Runnable {
   /** Runs the program named first, {@code platform} if none is; exits with 2 on bad arguments. */
   public static void main(String[] args) {
     String[] whole = withProgram(args);
-    if (!whole[0].matches("node|member") && System.getProperty(LOG_LEVEL) == null) {
+    if (!whole[0].equals("node") && System.getProperty(LOG_LEVEL) == null) {
       // The others break their nodes themselves, and say so: a warning of each would drown it.
       System.setProperty(LOG_LEVEL, "error");
     }

@@ -1,70 +1,32 @@
 package io.quorate.examples.node;
 
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.handler.codec.http.HttpHeaderNames;
-import io.netty.handler.codec.http.HttpRequest;
-import io.netty.handler.codec.http.HttpVersion;
-import io.netty.util.NetUtil;
-import io.netty.util.ReferenceCountUtil;
-import java.net.InetSocketAddress;
+import com.sun.net.httpserver.HttpExchange;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.Set;
 
 /**
  * Rejects requests without exactly one Host header. On the loopback address it also rejects foreign
  * host names: otherwise a web page whose DNS name was changed to 127.0.0.1 could read and write all
  * keys through a developer's browser.
+ *
+ * @param names additional names by which clients on this machine may address the node
  */
-final class HostCheck extends ChannelInboundHandlerAdapter {
-  private final Set<String> names;
-  private boolean refused;
-
-  /**
-   * @param names additional names by which clients on this machine may address the node
-   */
-  HostCheck(Set<String> names) {
-    this.names = names;
-  }
-
-  @Override
-  public void channelRead(ChannelHandlerContext context, Object part) {
-    if (!refused && part instanceof HttpRequest request) {
-      Optional<HttpReply> refusal = check(request, isLoopback(context));
-      refused = refusal.isPresent();
-      refusal.ifPresent(reply -> ClosingResponse.send(context, reply));
+record HostCheck(Set<String> names) {
+  /** Throws {@link BadRequestException} unless the request is for this node. */
+  void check(HttpExchange exchange) {
+    List<String> hosts = exchange.getRequestHeaders().getOrDefault("Host", List.of());
+    if (hosts.isEmpty() && exchange.getProtocol().equals("HTTP/1.0")) {
+      return;
     }
-    if (refused) {
-      ReferenceCountUtil.release(part);
-    } else {
-      context.fireChannelRead(part);
+    if (hosts.size() != 1) {
+      throw new BadRequestException(400, "one Host header is required, found " + hosts);
     }
-  }
-
-  private static boolean isLoopback(ChannelHandlerContext context) {
-    return context.channel().localAddress() instanceof InetSocketAddress local
-        && local.getAddress().isLoopbackAddress();
-  }
-
-  private Optional<HttpReply> check(HttpRequest request, boolean loopback) {
-    List<String> hosts = request.headers().getAll(HttpHeaderNames.HOST);
-    if (hosts.size() > 1) {
-      return Optional.of(HttpReply.text(400, "only one Host header is allowed, found " + hosts));
+    String name = nameIn(hosts.getFirst());
+    if (exchange.getLocalAddress().getAddress().isLoopbackAddress() && !isOwn(name)) {
+      throw new BadRequestException(
+          403, "unknown host name " + name + "; if it is this node's, start it with --names");
     }
-    if (hosts.isEmpty()) {
-      boolean required = request.protocolVersion().equals(HttpVersion.HTTP_1_1);
-      return required
-          ? Optional.of(HttpReply.text(400, "the Host header is missing"))
-          : Optional.empty();
-    }
-    String name = nameIn(hosts.get(0));
-    return loopback && !isOwn(name)
-        ? Optional.of(
-            HttpReply.text(
-                403, "unknown host name " + name + "; if it is this node's, start it with --names"))
-        : Optional.empty();
   }
 
   private static String nameIn(String host) {
@@ -73,13 +35,8 @@ final class HostCheck extends ChannelInboundHandlerAdapter {
     return port > name.lastIndexOf(']') ? name.substring(0, port) : name;
   }
 
-  /** Names without a dot come from this machine or its network, never from public DNS. */
+  /** Addresses and names without a dot never come from public DNS. */
   private boolean isOwn(String name) {
-    String address = name.replace("[", "").replace("]", "");
-    return name.indexOf('.') < 0
-        || name.endsWith(".localhost")
-        || NetUtil.isValidIpV4Address(address)
-        || NetUtil.isValidIpV6Address(address)
-        || names.contains(name);
+    return name.matches("[^.]*|[0-9.]+|\\[.*]|.*\\.localhost") || names.contains(name);
   }
 }

@@ -3,7 +3,7 @@ package io.quorate.examples.node;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** A store as the HTTP interface sees it. Futures complete normally, with an {@link Answer}. */
+/** A store as the HTTP interface sees it. Futures fail as those of the library do. */
 interface KeyValueStore {
   /** The values of {@code ?consistency=} that {@link #get} takes; the empty one is the default. */
   Set<String> readConsistencies();

@@ -1,18 +1,31 @@
 package io.quorate.examples.node;
 
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.store.StoreOptions;
+import io.quorate.consensus.topic.TopicsOptions;
+import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.TlsOptions;
+import io.quorate.core.transport.TransportOptions;
+import io.quorate.core.transport.TransportTimeouts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The arguments of a node's command line.
@@ -21,14 +34,14 @@ import java.util.stream.Collectors;
  * @param listen where it accepts its peers
  * @param http where it serves users
  * @param directory its own, made if need be
- * @param cluster every member, this one included, and where this node dials those that it does not
- *     find by itself; empty for a node that joins
+ * @param cluster the initial members, and where this node dials those that it does not find by
+ *     itself
  * @param peers where it looks for the others; empty if it is told where each is
- * @param join where members of a running cluster serve users; empty for one that is in {@code
- *     cluster}
+ * @param join whether a node that is no initial member may start, and wait until it is added
  * @param tls where {@code tls.crt}, {@code tls.key} and {@code ca.crt} are; empty for plain text
  * @param timeout how long an operation may take; 1 s to 10 min
  * @param names further host names of this node for clients on the same machine
+ * @param legacyLayout whether the cluster has the {@link LegacyLayout}
  */
 record NodeOptions(
     NodeId id,
@@ -37,15 +50,23 @@ record NodeOptions(
     Path directory,
     SortedMap<NodeId, Optional<Address>> cluster,
     List<Address> peers,
-    List<Address> join,
+    boolean join,
     Optional<Path> tls,
     Duration timeout,
-    Set<String> names) {
+    Set<String> names,
+    boolean legacyLayout) {
   private static final Duration MAX_TIMEOUT = Duration.ofMinutes(10);
+
+  /** All nodes must answer alike soon after the last fault: links come back within seconds. */
+  private static final TransportTimeouts LINKS =
+      TransportTimeouts.defaults()
+          .withConnect(Duration.ofSeconds(1))
+          .withHandshake(Duration.ofSeconds(2))
+          .withIdle(Duration.ofSeconds(6))
+          .withBackoff(Duration.ofMillis(50), Duration.ofMillis(500));
 
   NodeOptions {
     peers = List.copyOf(peers);
-    join = List.copyOf(join);
     names = names.stream().map(name -> name.toLowerCase(Locale.ROOT)).collect(Collectors.toUnmodifiableSet());
     cluster = Collections.unmodifiableSortedMap(new TreeMap<>(cluster));
     if (timeout.toSeconds() < 1 || timeout.compareTo(MAX_TIMEOUT) > 0) {
@@ -55,16 +76,9 @@ record NodeOptions(
               + " seconds, was "
               + timeout.toSeconds());
     }
-    if (cluster.isEmpty() && join.isEmpty()) {
-      throw new IllegalArgumentException("--cluster or --join is required");
-    }
-    if (cluster.containsKey(id)) {
-      join = List.of();
-    } else if (join.isEmpty()) {
+    if (!cluster.containsKey(id) && !join) {
       throw new IllegalArgumentException(
           "--cluster must list this node, " + id + ", without --join, was " + cluster.keySet());
-    } else {
-      cluster = Collections.emptySortedMap();
     }
     if (peers.isEmpty() && cluster.containsValue(Optional.<Address>empty())) {
       throw new IllegalArgumentException(
@@ -73,9 +87,47 @@ record NodeOptions(
     }
   }
 
-  /** Returns whether this node is to be added to a cluster that runs already. */
-  boolean joins() {
-    return !join.isEmpty();
+  /** The settings of this node's {@code Cluster}. */
+  ClusterOptions clusterOptions() {
+    // A single initial member would take another address of its own for a node that is down.
+    List<Address> addresses =
+        cluster.keySet().equals(Set.of(id)) ? List.of(listen) : List.copyOf(addresses().values());
+    EnvironmentOptions environment =
+        EnvironmentOptions.of(id, legacyLayout ? LegacyLayout.CLUSTER_NAME : "quorate")
+            .withTransport(transport().withPeers(peers))
+            .withDataDirectory(directory)
+            .withMetrics(new MetricsRegistry());
+    return new ClusterOptions(
+        environment,
+        new TreeSet<>(cluster.keySet()),
+        RaftOptions.defaults().withOperationTimeout(timeout),
+        TopicsOptions.defaults(),
+        Optional.empty(),
+        StoreOptions.defaults(),
+        addresses);
+  }
+
+  private TransportOptions transport() {
+    TransportOptions plain = TransportOptions.defaults().withListen(listen).withTimeouts(LINKS);
+    boolean isLocal =
+        Stream.of(List.of(listen), addresses().values(), peers)
+            .flatMap(Collection::stream)
+            .allMatch(address -> address.host().matches("127[0-9.]+|localhost|::1"));
+    return tls.map(NodeOptions::tlsIn)
+        .map(plain::withTls)
+        .orElseGet(() -> isLocal ? plain : plain.insecure());
+  }
+
+  private static TlsOptions tlsIn(Path directory) {
+    return TlsOptions.of(
+        directory.resolve("tls.crt"), directory.resolve("tls.key"), directory.resolve("ca.crt"));
+  }
+
+  /** The members that this node dials only at their address in {@code cluster}. */
+  Map<NodeId, Address> pinnedPeers() {
+    SortedMap<NodeId, Address> others = addresses();
+    others.remove(id);
+    return peers.isEmpty() ? others : Map.of();
   }
 
   /**
@@ -88,7 +140,7 @@ record NodeOptions(
   }
 
   /** Where this node was told that the others are. */
-  SortedMap<NodeId, Address> addresses() {
+  private SortedMap<NodeId, Address> addresses() {
     TreeMap<NodeId, Address> addresses = new TreeMap<>();
     cluster.forEach((member, address) -> address.ifPresent(is -> addresses.put(member, is)));
     return addresses;

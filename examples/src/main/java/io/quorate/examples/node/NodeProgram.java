@@ -1,5 +1,7 @@
 package io.quorate.examples.node;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.core.NodeId;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Address;
@@ -10,13 +12,12 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -26,25 +27,10 @@ import picocli.CommandLine.ParameterException;
 @Command(
     name = "node",
     description = "One node of a cluster, with three stores over HTTP.",
-    footerHeading = "%nOperations, through the HTTP API of any member:%n",
     footer = {
-      "Start    Start every member of --cluster once before you rely on the cluster.",
-      "         Until then, a wiped node looks like a new one. GET /ready tells",
-      "         whether a node serves.",
-      "Add      Start the node with --join, and wait for 'join done' in its log.",
-      "         All nodes keep serving while keys move.",
-      "Remove   DELETE /cluster/ID, for a live or a dead node. Stop the node once",
-      "         GET /cluster shows its phase as 'removed'. To replace a node, add",
-      "         the new one first.",
-      "Move     Start the node at the new address with its directory and id.",
-      "New disk Start the node with its former arguments and an empty directory.",
-      "Back up  GET /backup/quorum, /backup/strong or /backup/eventual.",
-      "Restore  PUT the backup to the same path.",
-      "Recover  After the loss of a majority, data that was only on the lost disks",
-      "         is gone. PUT the id of one survivor to its /recovery/members. Then",
-      "         start the lost nodes with empty directories and --join: --cluster",
-      "         would bootstrap a second cluster. Finally, PUT /recovery/keys on",
-      "         each of them, so that they stop waiting for the lost copies."
+      "",
+      "A new cluster begins once all members of --cluster run. The command line",
+      "'quorate' adds and removes nodes, makes backups, and recovers a lost majority."
     },
     mixinStandardHelpOptions = true,
     versionProvider = JarVersionProvider.class)
@@ -71,8 +57,10 @@ public final class NodeProgram implements Callable<Integer> {
 
   @Option(
       names = "--cluster",
+      required = true,
       description = {
-        "All members with the addresses that this node connects to: n1=HOST:PORT,n2=HOST:PORT,...",
+        "The initial members, with the addresses that this node connects to:"
+            + " n1=HOST:PORT,n2=HOST:PORT,... Keep the ids when members change.",
         "With --peers the ids alone are enough."
       })
   private String cluster;
@@ -81,17 +69,20 @@ public final class NodeProgram implements Callable<Integer> {
       names = "--peers",
       description = {
         "HOST:PORT,...: the --listen addresses of some nodes; may include this node.",
-        "A DNS name that resolves to all nodes, such as a headless service, works too."
+        "A DNS name that resolves to all nodes, such as a headless service, works too.",
+        "With this option, the node also follows members that move to other addresses."
       })
   private String peers;
 
   @Option(
       names = "--join",
-      description = {
-        "HOST:PORT,...: the --http addresses of members of a running cluster to join.",
-        "Ignored if --cluster lists this node. DELETE /cluster/ID removes a node."
-      })
-  private String join;
+      description = "If --cluster does not list this node, wait until 'quorate add' adds it.")
+  private boolean join;
+
+  @Option(
+      names = "--legacy-layout",
+      description = "For a node that got an empty directory in a cluster begun by 0.4.0 or earlier.")
+  private boolean legacyLayout;
 
   @Option(
       names = "--tls",
@@ -118,44 +109,54 @@ public final class NodeProgram implements Callable<Integer> {
   private long timeout;
 
   @Override
-  public Integer call() throws InterruptedException {
+  public Integer call() {
     PrintWriter out = spec.commandLine().getOut();
-    PrintWriter err = spec.commandLine().getErr();
     NodeOptions options = options();
-    AtomicReference<Node> running = new AtomicReference<>();
-    Thread stop = new Thread(() -> stop(running.get()), "stop");
+    Deque<Runnable> closers = new ConcurrentLinkedDeque<>();
+    Thread stop = new Thread(() -> stop(closers), "stop");
     Runtime.getRuntime().addShutdownHook(stop);
     Node node;
     try {
       prepare(directory);
-      node = Node.start(options, line -> println(out, line), e -> fail(err, e));
-      running.set(node);
-    } catch (StorageException e) {
-      Runtime.getRuntime().removeShutdownHook(stop);
-      err.println(oneLine(e));
-      return FAILED;
+      HttpListener listener = new HttpListener(options.http(), options.names());
+      closers.add(listener::close);
+      node = Node.start(options);
+      closers.add(node::close);
+      listener.serve(node.api(options));
+      println(out, "ready id=" + options.id() + " http=" + listener.address());
     } catch (IOException | RuntimeException e) {
       Runtime.getRuntime().removeShutdownHook(stop);
-      throw new ParameterException(spec.commandLine(), oneLine(e), e);
+      closers.forEach(Runnable::run);
+      if (!(e instanceof StorageException)) {
+        throw new ParameterException(spec.commandLine(), oneLine(e), e);
+      }
+      println(spec.commandLine().getErr(), oneLine(e));
+      return FAILED;
     }
-    println(out, "ready id=" + options.id() + " http=" + node.httpAddress());
-    new CountDownLatch(1).await();
+    try {
+      await(node.ended());
+    } catch (RuntimeException e) {
+      println(spec.commandLine().getErr(), oneLine(e));
+      // An exit would run the hook, which reports an orderly stop.
+      Runtime.getRuntime().halt(FAILED);
+    }
     return 0;
   }
 
-  private NodeOptions options() {
+  NodeOptions options() {
     try {
       return new NodeOptions(
           NodeId.of(id),
           Address.parse(listen),
           Address.parse(http),
           directory,
-          cluster == null ? new TreeMap<>() : NodeOptions.parseCluster(cluster),
+          NodeOptions.parseCluster(cluster),
           peers == null ? List.of() : NodeOptions.parseAddresses(peers),
-          join == null ? List.of() : NodeOptions.parseAddresses(join),
+          join,
           Optional.ofNullable(tls),
           Duration.ofSeconds(timeout),
-          names);
+          names,
+          legacyLayout || LegacyLayout.isIn(directory));
     } catch (IllegalArgumentException e) {
       throw new ParameterException(spec.commandLine(), e.getMessage(), e);
     }
@@ -177,29 +178,17 @@ public final class NodeProgram implements Callable<Integer> {
   }
 
   /** A JVM that ends by a signal would exit with 128 and more: ours has stopped in order. */
-  private static void stop(Node node) {
-    if (node != null) {
-      Thread closing = new Thread(node::close, "close");
-      closing.setDaemon(true);
-      closing.start();
-      try {
-        // Acknowledged writes are on disk, so a node that is slow to close is not waited for any
-        // longer.
-        closing.join(STOP_MILLIS);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      }
+  private static void stop(Deque<Runnable> closers) {
+    Thread closing =
+        Thread.ofPlatform().name("close").daemon().start(() -> closers.forEach(Runnable::run));
+    try {
+      // Acknowledged writes are on disk, so a node that is slow to close is not waited for any
+      // longer.
+      closing.join(STOP_MILLIS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
     Runtime.getRuntime().halt(0);
-  }
-
-  /**
-   * Ends the process when a running node fails, in the same way as for damage found at its start.
-   */
-  private static void fail(PrintWriter err, Throwable reason) {
-    err.println(oneLine(reason));
-    err.flush();
-    Runtime.getRuntime().halt(FAILED);
   }
 
   private static void println(PrintWriter out, String line) {

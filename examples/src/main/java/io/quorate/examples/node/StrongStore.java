@@ -3,8 +3,6 @@ package io.quorate.examples.node;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
-import java.io.InputStream;
-import java.io.OutputStream;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -20,20 +18,6 @@ final class StrongStore implements KeyValueStore {
 
   StrongStore(ConsistentStore<String, byte[]> store) {
     this.store = store;
-  }
-
-  StoreBackupAccess backups() {
-    return new StoreBackupAccess() {
-      @Override
-      public CompletableFuture<Long> backup(OutputStream out) {
-        return store.backup(out);
-      }
-
-      @Override
-      public CompletableFuture<Long> restore(InputStream in) {
-        return store.restore(in);
-      }
-    };
   }
 
   @Override
@@ -54,73 +38,68 @@ final class StrongStore implements KeyValueStore {
   @Override
   public CompletableFuture<Answer> get(String key, String consistency) {
     Read read = consistency.equals(STALE) ? Read.LOCAL : Read.LINEARIZABLE;
-    return Answers.of(store.get(key, read).thenApply(StrongStore::value));
+    return store.get(key, read).thenApply(StrongStore::value);
   }
 
   @Override
   public CompletableFuture<Answer> put(
       String key, byte[] value, Condition condition, String consistency) {
-    if (condition instanceof Condition.VersionIs is) {
-      OptionalLong version = version(is);
-      return version.isEmpty()
-          ? CompletableFuture.completedFuture(new Answer.ConditionFailed())
-          : Answers.of(
-              store.compareAndSet(key, version.getAsLong(), value)
-                  .thenApply(StrongStore::conditional));
-    }
-    if (condition instanceof Condition.Exists) {
-      return ifExists(
-          key, version -> store.compareAndSet(key, version, value), MAX_CONDITIONAL_ATTEMPTS);
-    }
-    if (condition instanceof Condition.IsAbsent) {
-      return Answers.of(store.putIfAbsent(key, value).thenApply(StrongStore::conditional));
-    }
-    return Answers.of(store.put(key, value).thenApply(StrongStore::written));
+    LongFunction<CompletableFuture<Optional<Long>>> replace =
+        version -> store.compareAndSet(key, version, value);
+    return switch (condition) {
+      case Condition.None() -> store.put(key, value).thenApply(StrongStore::written);
+      case Condition.VersionIs is -> ifVersion(is, replace);
+      case Condition.Exists() -> ifExists(key, replace, MAX_CONDITIONAL_ATTEMPTS);
+      case Condition.IsAbsent() ->
+          store.putIfAbsent(key, value).thenApply(StrongStore::conditional);
+    };
   }
 
   @Override
   public CompletableFuture<Answer> delete(String key, Condition condition, String consistency) {
-    if (condition instanceof Condition.VersionIs is) {
-      OptionalLong version = version(is);
-      return version.isEmpty()
-          ? CompletableFuture.completedFuture(new Answer.ConditionFailed())
-          : Answers.of(
-              store.delete(key, version.getAsLong()).thenApply(StrongStore::conditional));
-    }
-    if (condition instanceof Condition.Exists) {
-      return ifExists(
-          key, version -> store.delete(key, version), MAX_CONDITIONAL_ATTEMPTS);
-    }
-    return Answers.of(
-        store.delete(key)
-            .thenApply(
-                version ->
-                    version.isPresent() ? written(version.get()) : new Answer.Absent()));
+    LongFunction<CompletableFuture<Optional<Long>>> delete = version -> store.delete(key, version);
+    return switch (condition) {
+      case Condition.None() ->
+          store.delete(key)
+              .thenApply(
+                  version -> version.map(StrongStore::written).orElseGet(Answer.Absent::new));
+      case Condition.VersionIs is -> ifVersion(is, delete);
+      case Condition.Exists() -> ifExists(key, delete, MAX_CONDITIONAL_ATTEMPTS);
+      case Condition.IsAbsent() ->
+          throw new IllegalArgumentException("condition of a delete must not be " + condition);
+    };
+  }
+
+  private static CompletableFuture<Answer> ifVersion(
+      Condition.VersionIs condition, LongFunction<CompletableFuture<Optional<Long>>> write) {
+    OptionalLong version = version(condition);
+    return version.isEmpty()
+        ? done(new Answer.ConditionFailed())
+        : write.apply(version.getAsLong()).thenApply(StrongStore::conditional);
   }
 
   /** Writes on the version that the key has, whichever that is, and again if it just changed. */
   private CompletableFuture<Answer> ifExists(
       String key, LongFunction<CompletableFuture<Optional<Long>>> write, int attempts) {
-    return Answers.of(
-        store
-            .get(key, Read.LINEARIZABLE)
-            .thenCompose(
-                found -> {
-                  if (found.isEmpty()) {
-                    return done(new Answer.ConditionFailed());
-                  }
-                  return write
-                      .apply(found.get().version())
-                      .thenCompose(
-                          version -> {
-                            if (version.isPresent()) {
-                              return done(written(version.get()));
-                            }
-                            return attempts > 1
-                                ? ifExists(key, write, attempts - 1)
-                                : done(new Answer.Refused("the key changes too often"));
-                          });
-                }));
+    return store
+        .get(key, Read.LINEARIZABLE)
+        .thenCompose(
+            found -> {
+              if (found.isEmpty()) {
+                return done(new Answer.ConditionFailed());
+              }
+              return write
+                  .apply(found.get().version())
+                  .thenCompose(
+                      version -> {
+                        if (version.isPresent()) {
+                          return done(written(version.get()));
+                        }
+                        return attempts > 1
+                            ? ifExists(key, write, attempts - 1)
+                            : done(new Answer.Refused("the key changes too often"));
+                      });
+            });
   }
 
   private static CompletableFuture<Answer> done(Answer answer) {

@@ -78,7 +78,7 @@ class KubernetesTest {
     Process leaving = pods.get("quorate-2");
     leaving.destroy();
     assertThat(leaving.waitFor(1, TimeUnit.MINUTES)).isTrue();
-    assertThat(leaving.exitValue()).as("ended by SIGTERM").isEqualTo(143);
+    assertThat(leaving.exitValue()).isZero();
     start("quorate-2", "127.0.0.14");
     awaitReady("quorate-2");
     assertThat(await("quorate-2", "GET", "/strong/greeting", "", 200)).isEqualTo("hello");

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -26,6 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import picocli.CommandLine;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -41,8 +43,6 @@ final class NodeCluster implements AutoCloseable {
 
   private final Path directory;
   private final int size;
-  /** Those that know each other from their command lines. */
-  private final int founders;
   private final HttpClient client =
       HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(2)).build();
   private final SortedMap<Integer, Process> processes = new TreeMap<>();
@@ -50,17 +50,12 @@ final class NodeCluster implements AutoCloseable {
   private final int[] peerPorts;
   private final int[] httpPorts;
   private final Relay[][] relays;
+  private final Map<Integer, Runnable> embeddedClosers = new TreeMap<>();
   private int timeoutSeconds = 3;
 
   /** Nodes 1 to {@code size}, of which none runs yet. */
   NodeCluster(Path directory, int size) throws IOException {
-    this(directory, size, size);
-  }
-
-  /** As the other one, with nodes behind the first {@code founders} that are to join. */
-  NodeCluster(Path directory, int founders, int size) throws IOException {
     this.directory = directory;
-    this.founders = founders;
     this.size = size;
     int[] ports = Ports.free(2 * (size + 1));
     this.peerPorts = Arrays.copyOf(ports, size + 1);
@@ -102,13 +97,13 @@ final class NodeCluster implements AutoCloseable {
   }
 
   void startAll() throws Exception {
-    for (int node = 1; node <= founders; node++) {
+    for (int node = 1; node <= size; node++) {
       start(node);
     }
-    for (int node = 1; node <= founders; node++) {
+    for (int node = 1; node <= size; node++) {
       awaitReady(node);
     }
-    for (int node = 1; node <= founders; node++) {
+    for (int node = 1; node <= size; node++) {
       awaitStatus(node, "GET", "/quorum/warm-up", "", 404);
       awaitStatus(node, "GET", "/strong/warm-up", "", 404);
     }
@@ -120,14 +115,46 @@ final class NodeCluster implements AutoCloseable {
 
   /** Starts a node with {@code more} arguments in the place of {@code --cluster}. */
   void start(int node, String... more) throws IOException {
-    String id = "n" + node;
-    Files.deleteIfExists(directory.resolve(id + ".out"));
+    Files.deleteIfExists(directory.resolve("n" + node + ".out"));
+    processes.put(node, launch("n" + node, arguments(node, more)));
+  }
+
+  /** As {@link #start(int, String...)} in this process, which is much quicker. */
+  void embed(int node, String... more) throws IOException {
+    NodeOptions options =
+        CommandLine.populateCommand(new NodeProgram(), arguments(node, more)).options();
+    Node started = Node.start(options);
+    HttpListener listener = new HttpListener(options.http(), options.names());
+    listener.serve(started.api(options));
+    embeddedClosers.put(node, () -> {
+      listener.close();
+      started.close();
+    });
+  }
+
+  void closeEmbedded(int node) {
+    embeddedClosers.remove(node).run();
+  }
+
+  String[] arguments(int node, String... more) {
     List<String> arguments = new ArrayList<>(List.of(
-        "--id", id, "--listen", "127.0.0.1:" + peerPorts[node],
+        "--id", "n" + node, "--listen", address(node),
         "--http", "127.0.0.1:" + httpPorts[node], "--dir", data(node).toString(),
         "--timeout", "" + timeoutSeconds));
     arguments.addAll(Arrays.asList(more));
-    processes.put(node, launch(id, arguments.toArray(String[]::new)));
+    return arguments.toArray(String[]::new);
+  }
+
+  /** The address at which a node listens for its peers. */
+  String address(int node) {
+    return "127.0.0.1:" + peerPorts[node];
+  }
+
+  /** A value for {@code --cluster} without relays. */
+  String direct(int... nodes) {
+    return Arrays.stream(nodes)
+        .mapToObj(node -> "n" + node + "=" + address(node))
+        .collect(Collectors.joining(","));
   }
 
   /** Gives a node that does not run another port; the others are not told. */
@@ -135,38 +162,10 @@ final class NodeCluster implements AutoCloseable {
     peerPorts[node] = Ports.free(1)[0];
   }
 
-  /** Starts a node that is to be added by the members {@code seeds}. */
-  void join(int node, int... seeds) throws IOException {
-    start(
-        node,
-        "--join",
-        Arrays.stream(seeds)
-            .mapToObj(seed -> "127.0.0.1:" + httpPorts[seed])
-            .collect(Collectors.joining(",")));
-  }
-
-  /** The lines that a node has printed. */
-  List<String> output(int node) throws IOException {
-    return Files.readString(directory.resolve("n" + node + ".out")).lines().toList();
-  }
-
-  /** The end of each node's output and errors, for the message of a failure. */
-  String lastLines() throws IOException {
-    StringBuilder text = new StringBuilder();
-    for (int node : processes.keySet()) {
-      for (List<String> lines : List.of(output(node), allErrors("n" + node))) {
-        lines.stream()
-            .skip(Math.max(0, lines.size() - 10))
-            .forEach(line -> text.append("n").append(node).append(": ").append(line).append('\n'));
-      }
-    }
-    return text.toString();
-  }
-
   /** The list of all members and their addresses that node {@code from} is given. */
   String members(int from) {
     StringBuilder text = new StringBuilder();
-    for (int to = 1; to <= founders; to++) {
+    for (int to = 1; to <= size; to++) {
       int port = from == to ? peerPorts[to] : relays[from][to].port();
       text.append(to > 1 ? "," : "").append("n").append(to).append("=127.0.0.1:").append(port);
     }
@@ -190,10 +189,6 @@ final class NodeCluster implements AutoCloseable {
 
   Process process(int node) {
     return processes.get(node);
-  }
-
-  int peerPort(int node) {
-    return peerPorts[node];
   }
 
   int httpPort(int node) {
@@ -294,6 +289,8 @@ final class NodeCluster implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
+    embeddedClosers.values().forEach(Runnable::run);
+    embeddedClosers.clear();
     launched.forEach(process -> process.destroyForcibly().onExit().join());
     for (int node = 1; node <= size; node++) {
       for (Relay relay : around(node)) {

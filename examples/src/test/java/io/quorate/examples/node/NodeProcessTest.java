@@ -145,7 +145,7 @@ class NodeProcessTest {
 
     Process other =
         cluster.launch("other", "--id", "n9", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0",
-            "--dir", cluster.data(1).toString(), "--cluster", "n9=127.0.0.1:1");
+            "--dir", cluster.data(1).toString(), "--cluster", "n9=127.0.0.1:0");
     assertThat(other.waitFor(60, TimeUnit.SECONDS)).isTrue();
     assertThat(other.exitValue()).isEqualTo(3);
     assertThat(Files.readString(directory.resolve("other.err"))).contains("n1");

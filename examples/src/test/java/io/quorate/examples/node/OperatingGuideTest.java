@@ -22,6 +22,7 @@ import tools.jackson.databind.json.JsonMapper;
 class OperatingGuideTest {
   private static final Pattern PORT = Pattern.compile(":([78]1[01]\\d)\\b");
   private static final String JAR = "-jar examples/target/examples.jar";
+  private static final String CLI = "-jar consensus/adapters/cli/target/quorate-cli.jar";
 
   @TempDir private Path directory;
 
@@ -30,18 +31,15 @@ class OperatingGuideTest {
   void every_command_of_the_guide_works() throws Exception {
     Map<String, Integer> ports = new TreeMap<>();
     int[] free = Ports.free(20);
-    String main =
-        String.join(" ", Jvm.QUICK)
-            + " -cp '"
-            + System.getProperty("java.class.path")
-            + "' "
-            + Main.class.getName();
+    String path = String.join(" ", Jvm.QUICK) + " -cp '" + System.getProperty("java.class.path");
 
     OperatingPages.runScript(
         "examples/src/test/resources/example-node.sh",
         directory,
         text ->
-            PORT.matcher(text.replace(JAR, main))
+            PORT.matcher(
+                    text.replace(JAR, path + "' " + Main.class.getName())
+                        .replace(CLI, path + "' io.quorate.cli.Main"))
                 .replaceAll(found ->
                     ":" + ports.computeIfAbsent(found.group(1), port -> free[ports.size()])));
   }

@@ -1,2 +1,0 @@
-/** A small HTTP service on a {@code Cluster}, which the Kubernetes recipe runs. */
-package io.quorate.examples.member;
