@@ -371,10 +371,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
 
     @Override
-    public CompletableFuture<Optional<Versioned<byte[]>>> read() {
+    public CompletableFuture<Optional<Stored>> read() {
       Supplier<CompletableFuture<Optional<Versioned<byte[]>>>> read =
           () -> ShardedStore.this.read(key, Read.LINEARIZABLE);
-      return keyType.isOpen() ? read.get() : keyType.pass(Read.LINEARIZABLE, read);
+      return (keyType.isOpen() ? read.get() : keyType.pass(Read.LINEARIZABLE, read))
+          .thenApply(found -> found.map(its -> new Stored(its.value(), its.version(), true)));
     }
 
     @Override

@@ -361,7 +361,6 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /** A key for the updater, whose writes bypass the {@link UpdateOrder}. */
   private final class EncodedKey implements UpdatedKey {
-    private final ConsistentStore<byte[], byte[]> bytes = encoded(Codec.BYTES);
     private final byte[] key;
 
     EncodedKey(byte[] key) {
@@ -381,17 +380,26 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
     @Override
     public CompletableFuture<Registration> turn() {
-      return UpdateTurn.await(bytes, key);
+      return UpdateTurn.await(ConsistentStore.this, key);
     }
 
     @Override
-    public CompletableFuture<Optional<Versioned<byte[]>>> read() {
-      return keyType.isOpen() ? bytes.get(key) : keyType.pass(Read.LINEARIZABLE, () -> bytes.get(key));
+    public CompletableFuture<Optional<Stored>> read() {
+      return keyType.isOpen() ? readNow() : keyType.pass(Read.LINEARIZABLE, this::readNow);
+    }
+
+    private CompletableFuture<Optional<Stored>> readNow() {
+      return access.get(
+          key,
+          Read.LINEARIZABLE,
+          found ->
+              Optional.ofNullable(found)
+                  .map(its -> new Stored(its.value(), its.version(), its.expiryMillis() != 0)));
     }
 
     @Override
     public CompletableFuture<Optional<Duration>> timeLeft() {
-      return bytes.timeLeft(key);
+      return encoded(Codec.BYTES).timeLeft(key);
     }
 
     @Override

@@ -117,6 +117,23 @@ class UpdateTest {
     }
   }
 
+  @Test
+  void the_first_update_of_a_key_needs_no_round_trip_for_a_turn() {
+    separateZones(40);
+    ConsistentStore<String, Long> prices = nodes.prices(nodes.follower());
+    nodes.await(prices.put("cup", 1L));
+    long[] millis = new long[2];
+    for (int i = 0; i < 2; i++) {
+      long beganNanos = nodes.simulation.nowNanos();
+      nodes.await(prices.update("cup", old -> old.orElseThrow() + 1));
+      millis[i] = (nodes.simulation.nowNanos() - beganNanos) / 1_000_000;
+      nodes.pass(1);
+    }
+
+    assertThat(millis[1] - millis[0]).isBetween(30L, 50L);
+    assertThat(millis[0]).as("one read and one write").isLessThan(4 * 40);
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void contended_updates_of_distant_followers_end_within_two_seconds(boolean isSharded) {

@@ -95,24 +95,33 @@ public class ReplyFuture<T> extends CompletableFuture<T> {
     if (inner.isDone()) {
       return inner.thenApply(decoder);
     }
-    if (inner instanceof ReplyFuture<S> source) {
+    ReplyFuture<T> reply = new ReplyFuture<>(environment);
+    direct(inner)
+        .whenComplete((value, failure) -> {
+          if (failure != null) {
+            reply.settle(null, failure);
+          } else if (isQuick.test(value)) {
+            decode(value, decoder, reply::settle);
+          } else if (reply.hasActions()) {
+            // One change of thread serves both the decoder and the actions.
+            reply.leave();
+            run(reply.executor, () -> decode(value, decoder, reply::settleHere));
+          } else {
+            reply.leave();
+            run(environment.callbackExecutor(), () -> decode(value, decoder, reply::settle));
+          }
+        });
+    return reply;
+  }
+
+  /**
+   * Lets the actions of {@code reply} run on the thread that produces its result, which saves a
+   * change of thread. Only for a reply that no user gets, before its first action is added.
+   */
+  public static <T> CompletableFuture<T> direct(CompletableFuture<T> reply) {
+    if (reply instanceof ReplyFuture<T> source) {
       source.executor = Runnable::run;
     }
-    ReplyFuture<T> reply = new ReplyFuture<>(environment);
-    inner.whenComplete((value, failure) -> {
-      if (failure != null) {
-        reply.settle(null, failure);
-      } else if (isQuick.test(value)) {
-        decode(value, decoder, reply::settle);
-      } else if (reply.hasActions()) {
-        // One change of thread serves both the decoder and the actions.
-        reply.leave();
-        run(reply.executor, () -> decode(value, decoder, reply::settleHere));
-      } else {
-        reply.leave();
-        run(environment.callbackExecutor(), () -> decode(value, decoder, reply::settle));
-      }
-    });
     return reply;
   }
 

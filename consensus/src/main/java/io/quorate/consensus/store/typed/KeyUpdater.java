@@ -26,8 +26,10 @@ import java.util.random.RandomGenerator;
 
 /**
  * Repeats the attempts of updates until they meet no conflict. The waiting updates of one key in
- * this process share an {@link UpdateAttempt}, and the processes take {@linkplain UpdateTurn
- * turns}. Thread-safe; the state is owned by the scope.
+ * this process share an {@link UpdateAttempt}. Thread-safe; the state is owned by the scope.
+ *
+ * <p>A process takes {@linkplain UpdateTurn turns} for a key that it has recently tried to update.
+ * A conflict alone would not do as the sign of contention, since the fastest process meets none.
  */
 public final class KeyUpdater {
   private static final long TIMEOUT_SECONDS = 30;
@@ -41,6 +43,9 @@ public final class KeyUpdater {
 
   private static final long MAX_PAUSE_NANOS = 1_000_000_000;
 
+  private static final int MAX_RECENT_KEYS = 1_024;
+  private static final long RECENT_NANOS = 10_000_000_000L;
+
   private final Environment environment;
   private final Scope scope;
   private final RandomGenerator random;
@@ -48,10 +53,13 @@ public final class KeyUpdater {
   /** The keys with open updates or a running attempt, by their identity. */
   private final Map<Object, Line> lines = new LinkedHashMap<>();
 
+  /** The keys whose lines have ended last. Cleared {@link #RECENT_NANOS} after its first entry. */
+  private final SequencedSet<Object> recent = new LinkedHashSet<>();
+
   /** The lines that wait for one of the running attempts to end. */
   private final Queue<Line> waiting = new ArrayDeque<>();
 
-  /** The lines that have asked for a turn, and have not ended it. At most {@link #MAX_ATTEMPTS}. */
+  /** The lines that wait for a turn or run an attempt. At most {@link #MAX_ATTEMPTS}. */
   private int attempts;
 
   /** The result of an update's function, and its stored form, which must not change afterwards. */
@@ -118,6 +126,16 @@ public final class KeyUpdater {
     }
   }
 
+  private void remember(Object identity) {
+    if (recent.isEmpty()) {
+      scope.schedule(RECENT_NANOS, recent::clear);
+    }
+    recent.addLast(identity);
+    if (recent.size() > MAX_RECENT_KEYS) {
+      recent.removeFirst();
+    }
+  }
+
   /** The open updates of one key, in the order of their calls. */
   private final class Line {
     private final Object identity;
@@ -127,8 +145,11 @@ public final class KeyUpdater {
     /** True from the request for a turn until the end of the pause after the attempt. */
     private boolean isBusy;
 
+    private boolean takesTurns;
+
     Line(Object identity) {
       this.identity = identity;
+      this.takesTurns = recent.contains(identity);
     }
 
     void add(PendingUpdate<?> update) {
@@ -143,6 +164,7 @@ public final class KeyUpdater {
       }
       if (open.isEmpty()) {
         lines.remove(identity, this);
+        remember(identity);
       } else if (!open.getFirst().isRunning) {
         isBusy = true;
         waiting.add(this);
@@ -156,6 +178,11 @@ public final class KeyUpdater {
         return;
       }
       attempts++;
+      if (!takesTurns) {
+        takesTurns = true;
+        scope.execute(() -> begin(() -> {}));
+        return;
+      }
       // Without a turn, the read reports the reason.
       scope.then(
           FutureCombinators.begun(open.getFirst().key::turn),
@@ -182,9 +209,13 @@ public final class KeyUpdater {
           (hasLost, never) -> {
             attempt = Optional.empty();
             end(turn);
-            long limitNanos =
-                Math.min(MAX_PAUSE_NANOS, MAX_PAUSE_ATTEMPTS * (scope.nowNanos() - beganNanos));
-            scope.schedule(hasLost ? random.nextLong(limitNanos + 1) : 0, this::resume);
+            if (hasLost) {
+              long limitNanos =
+                  Math.min(MAX_PAUSE_NANOS, MAX_PAUSE_ATTEMPTS * (scope.nowNanos() - beganNanos));
+              scope.schedule(random.nextLong(limitNanos + 1), this::resume);
+            } else {
+              resume();
+            }
           });
     }
 

@@ -1,9 +1,10 @@
 package io.quorate.consensus.store.typed;
 
-import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.typed.PendingUpdate.Step;
+import io.quorate.consensus.store.typed.UpdatedKey.Stored;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
@@ -36,6 +37,7 @@ final class UpdateAttempt {
   private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
 
   private long readNanos;
+  private boolean mayExpire;
   private boolean isWriting;
 
   UpdateAttempt(Scope scope, List<PendingUpdate<?>> updates, Runnable whenFunctionReturns) {
@@ -53,7 +55,8 @@ final class UpdateAttempt {
             fail(updates, failure);
           } else {
             readNanos = scope.nowNanos();
-            compute(found.map(Versioned::version).orElse(0L), found.map(Versioned::value));
+            mayExpire = found.filter(Stored::mayExpire).isPresent();
+            compute(found.map(Stored::version).orElse(0L), found.map(Stored::value));
           }
         });
     return ended;
@@ -68,7 +71,7 @@ final class UpdateAttempt {
 
   private <T> void then(Supplier<CompletableFuture<T>> call, BiConsumer<T, Throwable> next) {
     scope.then(
-        FutureCombinators.begun(call),
+        ReplyFuture.direct(FutureCombinators.begun(call)),
         (result, failure) -> {
           if (!ended.isDone()) {
             next.accept(result, failure);
@@ -101,7 +104,7 @@ final class UpdateAttempt {
     if (lastWriter(steps) < 0) {
       confirm(steps, version);
       ended.complete(false);
-    } else if (version == 0) {
+    } else if (!mayExpire) {
       writeAll(version, Duration.ZERO);
     } else {
       then(

@@ -1,6 +1,5 @@
 package io.quorate.consensus.store.typed;
 
-import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.core.Registration;
 import java.time.Duration;
@@ -9,6 +8,13 @@ import java.util.concurrent.CompletableFuture;
 
 /** One key of a store in its encoded form, as a {@link KeyUpdater} needs it. Thread-safe. */
 public interface UpdatedKey {
+  /**
+   * The present value of the key.
+   *
+   * @param mayExpire false if the read has shown that the value is permanent
+   */
+  record Stored(byte[] value, long version, boolean mayExpire) {}
+
   /** Equal for the same key of the same store. */
   Object identity();
 
@@ -19,7 +25,7 @@ public interface UpdatedKey {
   CompletableFuture<Registration> turn();
 
   /** Reads linearizably. */
-  CompletableFuture<Optional<Versioned<byte[]>>> read();
+  CompletableFuture<Optional<Stored>> read();
 
   /** The remaining time to live, as the store's own method returns it. */
   CompletableFuture<Optional<Duration>> timeLeft();
