@@ -1,5 +1,6 @@
 package io.quorate.clients;
 
+import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -44,6 +45,9 @@ record HttpSender(HttpClient client, HttpRequest request, Consumer<Runnable> onC
             sent.complete(client.send(request, handler));
           } catch (InterruptedException e) {
             sent.completeExceptionally(new CancellationException("the attempt was cancelled"));
+          } catch (IOException | IllegalArgumentException e) {
+            // The JDK's send wraps the failure that its sendAsync reports, even a body mapper's.
+            sent.completeExceptionally(e.getCause() == null ? e : e.getCause());
           } catch (Throwable e) {
             sent.completeExceptionally(e);
           }

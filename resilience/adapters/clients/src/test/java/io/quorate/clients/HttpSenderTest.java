@@ -1,9 +1,14 @@
 package io.quorate.clients;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
 import java.net.Authenticator;
 import java.net.CookieHandler;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ProxySelector;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -11,8 +16,10 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandler;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.net.http.HttpResponse.BodySubscribers;
 import java.net.http.HttpResponse.PushPromiseHandler;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -29,6 +36,36 @@ class HttpSenderTest {
     new HttpSender(client, request, _ -> {}).send(BodyHandlers.discarding(), null).join();
 
     assertThat(client.caller).isSameAs(Thread.currentThread());
+  }
+
+  @Test
+  void the_exception_of_a_body_mapper_arrives_as_it_is() throws IOException {
+    HttpServer server =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.createContext(
+        "/",
+        exchange -> {
+          exchange.sendResponseHeaders(200, -1);
+          exchange.close();
+        });
+    server.start();
+    URI uri = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+    try (HttpClient client = HttpClient.newHttpClient()) {
+      HttpSender sender = new HttpSender(client, HttpRequest.newBuilder(uri).build(), _ -> {});
+      for (RuntimeException own : List.of(new ArithmeticException(), new NumberFormatException())) {
+        BodyHandler<Object> failing =
+            _ ->
+                BodySubscribers.mapping(
+                    BodySubscribers.discarding(),
+                    _ -> {
+                      throw own;
+                    });
+
+        assertThatThrownBy(sender.send(failing, null)::join).cause().isSameAs(own);
+      }
+    } finally {
+      server.stop(0);
+    }
   }
 
   /** Sends nothing. */
