@@ -12,6 +12,7 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.argument.Text;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.storage.StorageException;
 import java.util.Collection;
@@ -183,8 +184,8 @@ public final class Raft implements Lifecycle {
               Electorate.of(members),
               priority,
               Objects.requireNonNull(machine, "machine"),
-              Objects.requireNonNull(commands, "commands"),
-              Objects.requireNonNull(results, "results"));
+              EvolvingCodec.forValues(Objects.requireNonNull(commands, "commands")),
+              EvolvingCodec.forValues(Objects.requireNonNull(results, "results")));
       PeerAuthorizer.of(host.environment()).admit(members);
       RaftDriver<C, R> driver = host.start(group);
       RaftNode<C, R, M> node = new RaftNode<>(host, driver, machine);

@@ -7,6 +7,7 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.ReplyFuture;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.evolution.EvolvingCodec;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -71,8 +72,8 @@ public final class RaftClient<C, R> implements Lifecycle {
     return new RaftClient<>(
         new GroupClient<>(
             new MemberRouter(environment, group, members, options),
-            commands,
-            results,
+            EvolvingCodec.forValues(commands),
+            EvolvingCodec.forValues(results),
             environment.callbackExecutor()));
   }
 

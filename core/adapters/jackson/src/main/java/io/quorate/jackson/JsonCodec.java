@@ -12,6 +12,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.StreamWriteFeature;
@@ -41,9 +43,10 @@ import tools.jackson.databind.module.SimpleModule;
  * Unknown fields are ignored, unless they look like the former name of a missing field. A
  * conditional write to a strong store keeps them.
  *
- * <p>As the value of a store or a typed topic, an object also has its null fields, and is refused
- * if it lacks any field and has an unknown one. Elsewhere, this applies only to a missing number or
- * boolean.
+ * <p>As the value of a store or a typed topic, in a Raft group, and through {@link #forValues}, an
+ * object also has its null fields, and is refused if it lacks any field and has an unknown one. A
+ * direct call may be for a key, whose bytes must not change. It refuses only a missing number or
+ * boolean, and logs a warning about another field.
  *
  * <p>Each value is read back when it is written. A value that would change is refused with an
  * {@link IllegalArgumentException} that names the type and the field.
@@ -52,6 +55,8 @@ import tools.jackson.databind.module.SimpleModule;
  * version, or if the value exceeds 16 KiB.
  */
 public final class JsonCodec<T> implements EvolvingCodec<T> {
+  private static final Logger log = LoggerFactory.getLogger(JsonCodec.class);
+
   private final String typeName;
   private final BeanFieldRecorder beans = new BeanFieldRecorder();
   private final AtomicBoolean warned = new AtomicBoolean();
@@ -117,6 +122,20 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
   /** Returns a codec for a generic type with further settings, the same on all nodes. */
   public static <T> Codec<T> of(TypeReference<T> type, Consumer<JsonMapper.Builder> settings) {
     return new JsonCodec<>(type.getType(), settings, false);
+  }
+
+  /**
+   * Returns {@code json} in the form that stores use for values: it writes null fields, and refuses
+   * every renamed field. Use it for values that you encode yourself, and never for keys.
+   *
+   * @param json a result of {@code of}
+   * @since 0.5.0
+   */
+  public static <T> Codec<T> forValues(Codec<T> json) {
+    if (!(json instanceof JsonCodec<T> own)) {
+      throw new IllegalArgumentException("json must be a JsonCodec, was " + json);
+    }
+    return own.withAllFields();
   }
 
   private static JsonMapper.Builder builder(JsonInclude.Include fields) {
@@ -205,8 +224,12 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
       value = reader.withAttribute(UnknownFieldCheck.class, unknown).readValue(json);
       unknown.check(mapper, json, warned);
       if (!unknown.allNames.isEmpty()) {
-        new StoredJson(typeName, unknown.allNames)
-            .requireNoRenaming(StoredJson.parse(mapper, json), knownPart(value), hasAllFields);
+        JsonNode stored = StoredJson.parse(mapper, json);
+        StoredJson comparison = new StoredJson(typeName, unknown.allNames);
+        comparison.requireNoRenaming(stored, knownPart(value), hasAllFields);
+        if (!hasAllFields && !warned.get()) {
+          warnOfRenaming(comparison, stored, value);
+        }
       }
     } catch (JacksonException e) {
       MalformedException malformed =
@@ -220,13 +243,27 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
     return value;
   }
 
+  /** Without null fields, a renamed field looks like a new one beside a field that was null. */
+  private void warnOfRenaming(StoredJson comparison, JsonNode stored, T value) {
+    try {
+      comparison.requireNoRenaming(stored, withAllFields().knownPart(value), true);
+    } catch (MalformedException doubt) {
+      if (!warned.getAndSet(true)) {
+        log.warn(
+            "field reads as null and may have been renamed; JsonCodec.forValues refuses it"
+                + " reason={}",
+            doubt.getMessage());
+      }
+    }
+  }
+
   private JsonNode knownPart(T value) {
     return StoredJson.parse(mapper, writer.writeValueAsBytes(value));
   }
 
   /** For the stores of this library. */
   @Override
-  public synchronized EvolvingCodec<T> withAllFields() {
+  public synchronized JsonCodec<T> withAllFields() {
     if (withAllFields == null) {
       withAllFields = hasAllFields ? this : new JsonCodec<>(type, settings, true);
     }

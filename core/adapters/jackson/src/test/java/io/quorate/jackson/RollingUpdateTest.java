@@ -6,6 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.annotation.JsonAlias;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.raft.Applied;
+import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
@@ -14,6 +18,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -159,6 +164,61 @@ class RollingUpdateTest {
 
     assertThat(await(customers(NewCustomer.class).get("ada")).orElseThrow().value())
         .isEqualTo(new NewCustomer("Ada", null, "Countess"));
+  }
+
+  /** Answers each command with itself. */
+  private static final class Echo<C> implements StateMachine<C, C> {
+    @Override
+    public C apply(Applied at, C command) {
+      return command;
+    }
+
+    @Override
+    public Frozen freeze() {
+      return _ -> {};
+    }
+
+    @Override
+    public void restore(InputStream in) {}
+  }
+
+  private <C> RaftNode<C, C, Echo<C>> echo(Cluster cluster, Class<C> type) {
+    return cluster.group("echo", new Echo<>(), JsonCodec.of(type), JsonCodec.of(type));
+  }
+
+  @Test
+  void a_command_with_a_renamed_field_is_not_applied() {
+    var former = echo(old.cluster, Customer.class);
+    var renamed = echo(updated.cluster, RenamedCustomer.class);
+    await(former.ready());
+
+    former.submit(new Customer("Ada", "ada@example.com"));
+
+    assertThatThrownBy(() -> await(renamed.ended())).hasStackTraceContaining("@JsonAlias");
+  }
+
+  @Test
+  void older_code_applies_a_command_with_a_new_field_beside_one_that_is_null() {
+    var former = echo(old.cluster, Customer.class);
+    var newer = echo(updated.cluster, NewCustomer.class);
+    await(newer.ready());
+
+    await(newer.submit(new NewCustomer("Ada", null, "Countess")));
+
+    assertThat(await(former.submit(new Customer("Bob", null))))
+        .isEqualTo(new Customer("Bob", null));
+  }
+
+  @Test
+  void a_codec_for_values_tells_a_renamed_field_from_a_new_one() {
+    Codec<Customer> former = JsonCodec.forValues(JsonCodec.of(Customer.class));
+    Codec<RenamedCustomer> renamed = JsonCodec.forValues(JsonCodec.of(RenamedCustomer.class));
+    Codec<NewCustomer> newer = JsonCodec.forValues(JsonCodec.of(NewCustomer.class));
+
+    assertThatThrownBy(() -> renamed.decode(former.encode(new Customer("Ada", "ada@example.com"))))
+        .hasMessageContaining("@JsonAlias");
+    assertThat(former.decode(newer.encode(new NewCustomer("Ada", null, "Countess"))))
+        .isEqualTo(new Customer("Ada", null));
   }
 
   @Test
