@@ -3,6 +3,7 @@ package io.quorate.life;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimDisk;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -51,6 +52,37 @@ final class DiskFaultSteps<S> {
     }
     destroy(SimulatedSite.pick(site.living(), 1, random), true);
     return true;
+  }
+
+  /**
+   * Stops all members but one in order, and destroys the disk of that one. No write may be lost,
+   * and the operator accepts no forced recovery after the loss of one disk.
+   */
+  void stopInOrder(RandomGenerator random) {
+    operator.remedies.cure();
+    operator.changes.growTo(3);
+    operator.remedies.cure();
+    SimulatedMachine<S> last =
+        random.nextInt(3) > 0
+            ? site.living().getFirst()
+            : SimulatedSite.pick(site.living(), random);
+    List<SimulatedMachine<S>> others = new ArrayList<>(site.living());
+    others.remove(last);
+    Collections.shuffle(others, random);
+    long beganNanos = site.simulation.nowNanos();
+    for (SimulatedMachine<S> machine : others) {
+      site.eventLog.tell("the operator stops " + machine + " in order");
+      faults.disturb();
+      machine.stop();
+      for (int left = random.nextInt(10, 40); left > 0; left--) {
+        site.request();
+        site.run(100);
+      }
+    }
+    site.life.losses.requireTwoCopies(site.disks(), beganNanos);
+    others.forEach(SimulatedMachine::start);
+    destroy(List.of(last), false);
+    operator.remedies.cure();
   }
 
   private boolean isInitialMember(SimulatedMachine<S> machine) {
@@ -110,9 +142,7 @@ final class DiskFaultSteps<S> {
 
   /** Returns one of at least {@code members} machines to its state before {@code meanwhile}. */
   private void rollBack(int members, RandomGenerator random, Runnable meanwhile) {
-    while (site.members.size() < members) {
-      operator.changes.add();
-    }
+    operator.changes.growTo(members);
     operator.remedies.cure();
     SimulatedMachine<S> victim = SimulatedSite.pick(site.living(), random);
     SimDisk copy = victim.node.copyOfDisk();

@@ -53,6 +53,12 @@ final class ReconfigurationSteps<S> {
     site.eventLog.count(Step.ADD.title());
   }
 
+  void growTo(int members) {
+    while (site.members.size() < members) {
+      add();
+    }
+  }
+
   /** Restarts the only initial member with {@code fresh} as its peer, so that it may grow. */
   private void introduce(SimulatedMachine<S> fresh) {
     SimulatedMachine<S> first = site.members.getFirst();

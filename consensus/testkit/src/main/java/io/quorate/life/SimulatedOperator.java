@@ -103,6 +103,8 @@ final class SimulatedOperator<S> {
           diskFaults.foreignNode(step == Step.SECOND_CLUSTER, random);
       case OLD_DIRECTORY -> diskFaults.oldDirectory(random);
       case OLD_SNAPSHOT -> diskFaults.oldSnapshot(random);
+      case ORDERLY_STOPS -> diskFaults.stopInOrder(random);
+      case GROWTH -> changes.growTo(random.nextInt(3, 6));
       case FAILED_SYNC -> suspect = conditions.failSync(random);
       default -> {
         return attempt(step, random);

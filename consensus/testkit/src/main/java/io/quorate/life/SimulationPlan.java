@@ -44,7 +44,14 @@ record SimulationPlan(
     }
     List<Step> operations = OPERATIONS.stream().filter(steps::contains).toList();
     for (Step step : steps) {
-      if (random.nextInt(100) < step.percent) {
+      boolean isDrawn = random.nextInt(100) < step.percent;
+      if (isDrawn && step == Step.GROWTH) {
+        initialMembers = 1;
+        if (steps.contains(Step.ORDERLY_STOPS)) {
+          moves.addFirst(new Move(Step.ORDERLY_STOPS, random.nextLong()));
+        }
+        moves.addFirst(new Move(step, random.nextLong()));
+      } else if (isDrawn) {
         int index = random.nextInt(moves.size() + 1);
         moves.add(index, new Move(step, random.nextLong()));
         if (CONDITIONS.contains(step) && !operations.isEmpty()) {

@@ -99,7 +99,21 @@ public enum Step {
    *
    * @since 0.4.0
    */
-  OLD_SNAPSHOT(0, 10);
+  OLD_SNAPSHOT(0, 10),
+  /**
+   * At least three machines stop in order, one after another, while the rest take requests. The
+   * last one loses its disk instead, and the others start again.
+   *
+   * @since 0.5.0
+   */
+  ORDERLY_STOPS(0, 8),
+  /**
+   * The cluster begins with one node, and first grows to three, four or five. {@link
+   * #ORDERLY_STOPS} follow.
+   *
+   * @since 0.5.0
+   */
+  GROWTH(0, 10);
 
   /** The relative frequency. */
   final int weight;

@@ -39,6 +39,7 @@ final class WriteLossTracker {
   private final List<ObjLongConsumer<List<SimDisk>>> listeners = new ArrayList<>();
   private final List<ObjLongConsumer<SimDisk>> recoveryListeners = new ArrayList<>();
   private final List<Consumer<List<SimDisk>>> backupListeners = new ArrayList<>();
+  private final List<ObjLongConsumer<List<SimDisk>>> copyCheckers = new ArrayList<>();
 
   /** Writes up to the level {@code strongest} that overlap this period may be lost. */
   private static final class Period {
@@ -111,6 +112,16 @@ final class WriteLossTracker {
   /** Passes the disks whose writes each new archive must have. */
   void listenToBackups(Consumer<List<SimDisk>> listener) {
     backupListeners.add(listener);
+  }
+
+  /** Passes the arguments of each {@link #requireTwoCopies} to {@code checker}. */
+  void checkCopiesWith(ObjLongConsumer<List<SimDisk>> checker) {
+    copyCheckers.add(checker);
+  }
+
+  /** The writes since {@code sinceNanos} must survive the loss of any one of {@code disks}. */
+  void requireTwoCopies(List<SimDisk> disks, long sinceNanos) {
+    copyCheckers.forEach(checker -> checker.accept(disks, sinceNanos));
   }
 
   /** A backup has claimed all writes that are on {@code sources}. */

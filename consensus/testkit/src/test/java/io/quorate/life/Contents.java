@@ -103,6 +103,7 @@ final class Contents {
     life.losses.listen(this::keepOnly);
     life.losses.listen((disks, sinceNanos) -> keepOnlyReplicaCopies(disks));
     life.losses.listenToRecoveries(this::keepOnlyReplicated);
+    life.losses.checkCopiesWith(this::requireTwoCopies);
     life.losses.listenToBackups(disks -> archived = valuesOn(disks, path -> path.contains(store)));
   }
 
@@ -180,6 +181,27 @@ final class Contents {
                 write.isTraced(Durability.MAJORITY) && write.acknowledgedNanos >= sinceNanos)
             .toList();
     trace(recent, List.of(survivor), path -> true);
+  }
+
+  /** Requires two disks for the last put of each key, unless it was promised only one. */
+  private void requireTwoCopies(List<SimDisk> disks, long sinceNanos) {
+    List<Write> puts =
+        writes.values().stream()
+            .map(List::getLast)
+            .filter(write -> write.level != Durability.ONE_DISK && write.value.isPresent())
+            .filter(write -> write.beganNanos > sinceNanos && write.isOwed())
+            .toList();
+    if (puts.isEmpty()) {
+      return;
+    }
+    List<Set<String>> copies =
+        disks.stream().map(disk -> valuesOn(List.of(disk), path -> true)).toList();
+    for (Write put : puts) {
+      if (copies.stream().filter(values -> values.contains(put.value.orElseThrow())).count() < 2) {
+        throw Check.DATA.violated("the loss of one disk could destroy " + put);
+      }
+    }
+    life.occurred.accept("writes found on two disks", puts.size());
   }
 
   private void trace(List<Write> puts, List<SimDisk> disks, Predicate<String> searched) {

@@ -20,8 +20,9 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Lives must find a bug for each check, and each severe fault that was once released.
  *
  * <p>The severe faults are replacements that lose a closed store, a hung disk that keeps its
- * traffic, a {@code can-stop} that gives up the only copy, a watch that begins late, and a snapshot
- * that revives deleted keys. The seed that last found a bug is tried first.
+ * traffic, a {@code can-stop} that gives up the only copy, a watch that begins late, a snapshot
+ * that revives deleted keys, and orderly stops that leave one voter. The seed that last found a bug
+ * is tried first.
  */
 class LifeMutantsTest {
   private static final int SEEDS = 100;
@@ -158,7 +159,15 @@ class LifeMutantsTest {
                 "io.quorate.replication.replica.GenerationExchange",
                 "advanced = generations.advance();",
                 ""),
-            "is wrong in"));
+            "is wrong in"),
+        new Bug(
+            "consensus",
+            new Mutant(
+                "orderly stops leave one voter",
+                "io.quorate.consensus.coordination.RaftGroupComponent",
+                "heirs.size() < 2 ||",
+                ""),
+            "the loss of one disk could destroy"));
   }
 
   static Stream<Named<Bug>> bugs() {

@@ -43,6 +43,7 @@ final class StoresWorkload {
   private final Ledger views;
   private final Ledger checkpoints;
   private final Registers registers;
+  private final UpdatesWorkload updates;
   private final List<Saved> saved = new ArrayList<>();
 
   private record Saved(CheckpointInfo info, long beganNanos, long acknowledgedNanos) {}
@@ -52,6 +53,7 @@ final class StoresWorkload {
     this.views = new Ledger(life, "the merging store");
     this.checkpoints = new Ledger(life, "the checkpoint store");
     this.registers = new Registers(life);
+    this.updates = new UpdatesWorkload(life);
   }
 
   CompletableFuture<?> work(Shop shop, RandomGenerator random) {
@@ -59,13 +61,21 @@ final class StoresWorkload {
       case 0, 13 ->
           batch(() ->
               model("settings")
-                  .change(Durability.MAJORITY, random, shop.settings::put, shop.settings::delete));
+                  .change(
+                      Durability.MAJORITY,
+                      random,
+                      updates.writer(random, shop.settings::put, shop.settings::update),
+                      shop.settings::delete));
+      case 15 ->
+          CompletableFuture.allOf(
+              shop.counter.work(random),
+              updates.contend("strong", shop.settings::update),
+              updates.contend("sharded", shop.accounts::update));
       case 1, 14 -> batch(() -> change("accounts", shop.accounts, random));
       case 2 ->
           changeProfiles(shop, Durability.TWO_DISKS, SimulatedSite.pick(STRONG, random), random);
       case 3 -> changeProfiles(shop, Durability.ONE_DISK, SimulatedSite.pick(WEAK, random), random);
       case 4 -> transfer(shop, random);
-      case 15 -> shop.counter.work(random);
       case 5, 6 ->
           batch(() ->
               model("clicks")
@@ -79,13 +89,13 @@ final class StoresWorkload {
               "strong",
               random,
               key -> shop.settings.get(key).thenApply(found -> found.map(each -> each.value())),
-              shop.settings::put);
+              updates.writer(random, shop.settings::put, shop.settings::update));
       case 10 ->
           registers.use(
               "sharded",
               random,
               key -> shop.accounts.get(key).thenApply(found -> found.map(each -> each.value())),
-              shop.accounts::put);
+              updates.writer(random, shop.accounts::put, shop.accounts::update));
       case 11, 16, 17 -> changeFurtherStores(shop, random);
       default -> random.nextInt(3) == 0 ? save(shop) : shop.profiles().get("k0");
     };
@@ -109,7 +119,12 @@ final class StoresWorkload {
 
   private CompletableFuture<?> change(
       String name, ShardedStore<String, String> store, RandomGenerator random) {
-    return model(name).change(Durability.MAJORITY, random, store::put, store::delete);
+    return model(name)
+        .change(
+            Durability.MAJORITY,
+            random,
+            updates.writer(random, store::put, store::update),
+            store::delete);
   }
 
   private CompletableFuture<?> changeProfiles(
