@@ -6,9 +6,9 @@ import java.util.concurrent.CompletableFuture;
  * The start and the end of a component. Cancelling a returned future affects no other caller.
  *
  * <pre>{@code
- * store.ready().join();
+ * await(store.ready());
  * store.ended().whenComplete((closed, failure) -> stopAcceptingRequests());
- * store.shutdown().join();
+ * await(store.shutdown());
  * }</pre>
  */
 public interface Lifecycle extends AutoCloseable {

@@ -153,14 +153,13 @@ class BlockingCodeTest {
     var store = cluster.store("locks", Codec.STRING, Codec.STRING);
     DistributedLock lock = new DistributedLock(store, "lost", "a", Duration.ofSeconds(3));
 
-    assertThatThrownBy(
-            () ->
-                lock.runWithLock(
-                    LONG,
-                    held -> {
-                      await(store.delete("lock/lost"));
-                      await(held.lost());
-                    }))
+    assertThatThrownBy(() ->
+            lock.runWithLock(
+                LONG,
+                held -> {
+                  await(store.delete("lock/lost"));
+                  await(held.lost());
+                }))
         .isInstanceOf(IndeterminateException.class)
         .hasMessageContaining("was lost");
   }

@@ -64,8 +64,8 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>{@code
  * Cluster cluster = Cluster.open(ClusterOptions.of("n1", "n1=a:7400,n2=b:7400,n3=c:7400"));
- * cluster.ready().join();
- * cluster.store("prices", Codec.STRING, Codec.LONG).put("mug", 250L).join();
+ * await(cluster.ready());
+ * await(cluster.store("prices", Codec.STRING, Codec.LONG).put("mug", 250L));
  * }</pre>
  *
  * <p>Nodes may start in any order. A new cluster begins once all initial members run, and then

@@ -1,5 +1,7 @@
 package shop;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.replication.quorum.QuorumStore;
@@ -36,12 +38,12 @@ class CustomerController {
 
   @PutMapping("/cart")
   void fill(@PathVariable String user, @RequestBody String items) {
-    carts.put(user, items).join();
+    await(carts.put(user, items));
   }
 
   @GetMapping("/cart")
   String cart(@PathVariable String user) {
-    return carts.get(user).join().value().orElse("");
+    return await(carts.get(user)).value().orElse("");
   }
 
   /** Empties the cart and returns its total. The lock keeps a double click from paying twice. */
@@ -60,7 +62,7 @@ class CustomerController {
   private BigDecimal total(String cart) {
     BigDecimal total = BigDecimal.ZERO;
     for (String item : cart.isEmpty() ? new String[0] : cart.split(",")) {
-      total = total.add(new BigDecimal(prices.get(item).join().orElseThrow().value()));
+      total = total.add(new BigDecimal(await(prices.get(item)).orElseThrow().value()));
     }
     return total;
   }

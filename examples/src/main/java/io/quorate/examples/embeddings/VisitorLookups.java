@@ -1,5 +1,8 @@
 package io.quorate.examples.embeddings;
 
+import static io.quorate.core.Blocking.await;
+
+import io.quorate.core.OperationException;
 import io.quorate.examples.recommender.ItemModel;
 import io.quorate.examples.recommender.Visits;
 import io.quorate.replication.parameters.Lookup;
@@ -11,7 +14,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
@@ -64,12 +66,12 @@ final class VisitorLookups implements AutoCloseable {
       }
       long before = System.nanoTime();
       try {
-        reader.lookup(model.table(), keys.build().toArray(), TIMEOUT).join();
+        await(reader.lookup(model.table(), keys.build().toArray(), TIMEOUT));
         if (served) {
           nanos.add(System.nanoTime() - before);
         }
         served = true;
-      } catch (CompletionException e) {
+      } catch (OperationException e) {
         // Before the first checkpoint, lookups fail.
         if (served) {
           nanos.add(System.nanoTime() - before);

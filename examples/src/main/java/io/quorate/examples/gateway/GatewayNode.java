@@ -1,5 +1,7 @@
 package io.quorate.examples.gateway;
 
+import static io.quorate.core.Blocking.await;
+
 import com.sun.net.httpserver.HttpServer;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
@@ -65,15 +67,15 @@ public final class GatewayNode {
   private String handle(String request, Deadline deadline) throws Exception {
     String[] words = request.split(" ", -1);
     return switch (words[0]) {
-      case "profile" -> profiles.put(words[1], words[2]).thenApply(version -> "stored").join();
+      case "profile" -> await(profiles.put(words[1], words[2]).thenApply(version -> "stored"));
       case "rank" -> rank(words[1], deadline);
-      case "usage" -> usage.read(UsageLedger::total, Read.LINEARIZABLE).join().toString();
+      case "usage" -> await(usage.read(UsageLedger::total, Read.LINEARIZABLE)).toString();
       default -> throw new IllegalArgumentException("unknown request " + words[0]);
     };
   }
 
   private String rank(String user, Deadline deadline) throws Exception {
-    String interest = profiles.get(user).join().value().orElse("anything");
+    String interest = await(profiles.get(user)).value().orElse("anything");
     String ranking =
         guard
             .within(deadline)
@@ -81,7 +83,7 @@ public final class GatewayNode {
                 backEnds.withAffinity(user),
                 server -> LoopbackHttp.post(URI.create(server), interest, timeoutWithin(deadline)),
                 failure -> FALLBACK);
-    usage.submit(user).join();
+    await(usage.submit(user));
     return ranking;
   }
 
@@ -101,11 +103,11 @@ public final class GatewayNode {
       Thread parent = new Thread(GatewayNode::exitWithParent, "parent-watch");
       parent.setDaemon(true);
       parent.start();
-      cluster.ready().join();
+      await(cluster.ready());
       HttpServer server = LoopbackHttp.serve(node::handle);
       System.out.println(LoopbackHttp.uriOf(server));
       try {
-        cluster.ended().join();
+        await(cluster.ended());
       } finally {
         server.stop(0);
       }

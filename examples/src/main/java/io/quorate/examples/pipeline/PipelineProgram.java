@@ -1,5 +1,7 @@
 package io.quorate.examples.pipeline;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.Environment;
@@ -102,23 +104,23 @@ public final class PipelineProgram implements Callable<Integer> {
         clusters.stream()
             .map(cluster -> new ClassifierPipeline(cluster, partitions, networkFor(table), epochs))
             .toList();
-    print("trained %s", pipelines.get(0).trained.join());
-    pipelines.forEach(pipeline -> pipeline.released.join());
+    print("trained %s", await(pipelines.get(0).trained));
+    pipelines.forEach(pipeline -> await(pipeline.released));
     print("version %s is released on %d nodes", ClassifierPipeline.VERSION, pipelines.size());
 
     int right = 0;
     for (int i = 0; i < table.heldOut().size(); i++) {
       Row row = table.heldOut().get(i);
       int label =
-          pipelines
-              .get(i % pipelines.size())
-              .models
-              .predict(
-                  ClassifierPipeline.MODEL,
-                  "user-" + i,
-                  table.unscaled(row.text()),
-                  Deadline.after(Duration.ofMinutes(1)))
-              .join();
+          await(
+              pipelines
+                  .get(i % pipelines.size())
+                  .models
+                  .predict(
+                      ClassifierPipeline.MODEL,
+                      "user-" + i,
+                      table.unscaled(row.text()),
+                      Deadline.after(Duration.ofMinutes(1))));
       right += label == row.label() ? 1 : 0;
     }
     print(
@@ -134,13 +136,13 @@ public final class PipelineProgram implements Callable<Integer> {
   }
 
   private void releaseShuffled(List<ShuffledLabelsRelease> nodes) {
-    nodes.forEach(node -> node.published.join());
-    print("shuffled labels, with a gate: %s", nodes.get(0).withGate().join());
+    nodes.forEach(node -> await(node.published));
+    print("shuffled labels, with a gate: %s", await(nodes.get(0).withGate()));
     CompletableFuture<String> result = nodes.get(0).withoutGate();
     while (!result.isDone()) {
       nodes.forEach(ShuffledLabelsRelease::serveOneUser);
     }
-    print("shuffled labels, without a gate: %s", result.join());
+    print("shuffled labels, without a gate: %s", await(result));
   }
 
   private void print(String format, Object... values) {

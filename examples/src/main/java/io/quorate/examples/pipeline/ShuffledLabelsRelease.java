@@ -1,5 +1,6 @@
 package io.quorate.examples.pipeline;
 
+import static io.quorate.core.Blocking.await;
 import static io.quorate.examples.pipeline.ClassifierPipeline.MODEL;
 
 import io.quorate.consensus.cluster.Cluster;
@@ -87,7 +88,7 @@ final class ShuffledLabelsRelease {
     Row row = table.heldOut().get(Math.floorMod(calls++, table.heldOut().size()));
     Deadline deadline = Deadline.after(Duration.ofMinutes(1));
     ModelRegistry.Answer<Integer> answer =
-        models.answer(MODEL, node + calls, table.unscaled(row.text()), deadline).join();
+        await(models.answer(MODEL, node + calls, table.unscaled(row.text()), deadline));
     models.reportOutcome(MODEL, answer.receipt(), answer.value() == row.label() ? 1 : 0);
   }
 

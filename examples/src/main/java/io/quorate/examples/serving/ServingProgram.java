@@ -1,5 +1,7 @@
 package io.quorate.examples.serving;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.examples.cli.Arguments;
 import io.quorate.examples.cli.JarVersionProvider;
 import io.quorate.resilience.Deadline;
@@ -198,7 +200,7 @@ public final class ServingProgram implements Callable<Integer> {
             },
             BatchOptions.defaults())) {
       for (int i = 0; i < 200; i++) {
-        idle.submit(System.nanoTime(), Deadline.none()).join();
+        await(idle.submit(System.nanoTime(), Deadline.none()));
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
       }
       goals.tell("S4", "from arrival to an idle model, p50 in us", 1_000 * waits.millis(0.5));
@@ -218,7 +220,7 @@ public final class ServingProgram implements Callable<Integer> {
         callers.add(done);
         askAgain(batcher, latencies, answered, endNanos, done);
       }
-      CompletableFuture.allOf(callers.toArray(CompletableFuture[]::new)).join();
+      await(CompletableFuture.allOf(callers.toArray(CompletableFuture[]::new)));
     }
     return (double) answered.get() / seconds;
   }
@@ -256,7 +258,7 @@ public final class ServingProgram implements Callable<Integer> {
     long wrong = 0;
     for (int i = 0; i < users; i++) {
       String user = "user-" + random.nextInt(users);
-      String answer = router.call(user, version -> canaryCall(version, tried, random)).join();
+      String answer = await(router.call(user, version -> canaryCall(version, tried, random)));
       wrong += !answer.equals("v2") && !bad.versionOf(user).equals("v3") ? 1 : 0;
     }
     goals.atMost("S7", "requests until a version with 25 % errors is rolled back, at most 200",

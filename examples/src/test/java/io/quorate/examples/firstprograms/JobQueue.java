@@ -1,5 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.pubsub.*;
 import java.nio.file.*;
@@ -10,16 +12,16 @@ import java.util.concurrent.*;
 final class JobQueue {
   public static void main(String... args) throws Exception {
     var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
-    nodes.forEach(node -> node.ready().join());
+    nodes.forEach(node -> await(node.ready()));
     var queues = nodes.stream().map(Cluster::topics).toList();
-    queues.get(0).create("jobs", TopicOptions.of(TopicKind.DEDUP)).get();
+    await(queues.get(0).create("jobs", TopicOptions.of(TopicKind.DEDUP)));
     BlockingQueue<String> results = new LinkedBlockingQueue<>();
     Subscriber worker = job -> results.add(job.message().text() + " done");
     for (MessageBus queue : queues) {
-      queue.subscribe("jobs", SubscribeOptions.group("workers"), worker).get();
+      await(queue.subscribe("jobs", SubscribeOptions.group("workers"), worker));
     }
     for (int i = 1; i <= 100; i++) {
-      queues.get(2).publish("jobs", Message.of("image " + i)).get();
+      await(queues.get(2).publish("jobs", Message.of("image " + i)));
       if (i == 50) {
         nodes.get(0).close();
       }

@@ -1,5 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.quorum.*;
@@ -15,18 +17,18 @@ final class NightlyLoad {
     int profiles = args.length > 0 ? Integer.parseInt(args[0]) : 1_000_000;
     Cluster node = Cluster.local(Files.createTempDirectory("nodes"), 1, "a").get(0);
     var store = QuorumStore.open(node, "profiles", Codec.STRING, Codec.STRING);
-    node.ready().get();
+    await(node.ready());
     for (int first = 0; first < profiles; first += BATCH) {
       Map<String, String> batch = new HashMap<>();
       for (int i = first; i < Math.min(first + BATCH, profiles); i++) {
         batch.put("user-" + i, "likes number " + i);
       }
-      store.putAll(batch).get();
+      await(store.putAll(batch));
     }
-    System.out.println(store.count().get() + " profiles");
+    System.out.println(await(store.count()) + " profiles");
     Path file = Files.createTempFile("profiles", ".backup");
     try (OutputStream export = Files.newOutputStream(file)) {
-      System.out.println(store.backup(export).get() + " exported");
+      System.out.println(await(store.backup(export)) + " exported");
     }
     node.close();
   }

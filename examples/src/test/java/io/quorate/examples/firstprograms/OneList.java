@@ -1,5 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.*;
 import io.quorate.core.*;
@@ -16,13 +18,13 @@ final class OneList {
     List<Cluster> nodes = Cluster.local(files, 3, "a", "b", "c", "d");
     List<QuorumStore<String, String>> towns = new ArrayList<>();
     nodes.forEach(node -> towns.add(QuorumStore.open(node, "towns", Codec.STRING, Codec.STRING)));
-    nodes.subList(0, 3).forEach(node -> node.ready().join());
-    towns.get(0).put("ada", "London").get();
+    nodes.subList(0, 3).forEach(node -> await(node.ready()));
+    await(towns.get(0).put("ada", "London"));
     nodes.get(1).close();
     NodeList list = nodes.get(0).nodes();
-    list.replace(NodeId.of("b"), NodeId.of("d"), Duration.ofMinutes(1)).get();
-    System.out.println(list.current().get());
-    System.out.println(towns.get(3).get("ada").get().value().orElseThrow());
+    await(list.replace(NodeId.of("b"), NodeId.of("d"), Duration.ofMinutes(1)));
+    System.out.println(await(list.current()));
+    System.out.println(await(towns.get(3).get("ada")).value().orElseThrow());
     nodes.forEach(Cluster::close);
   }
 }

@@ -1,5 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.core.*;
@@ -18,12 +20,12 @@ final class OutsideClient {
     }
     // The client knows only a at first, and learns the other members from it.
     MessageBus bus = ReplicatedTopics.remote(nodes.get(3), "shop", members.subList(0, 1));
-    bus.create("orders", TopicOptions.of(TopicKind.DEDUP)).get();
+    await(bus.create("orders", TopicOptions.of(TopicKind.DEDUP)));
     BlockingQueue<String> orders = new LinkedBlockingQueue<>();
     Subscriber biller = order -> orders.add(order.message().text());
-    bus.subscribe("orders", SubscribeOptions.group("billing"), biller).get();
+    await(bus.subscribe("orders", SubscribeOptions.group("billing"), biller));
     for (int i = 1; i <= 100; i++) {
-      bus.publish("orders", Message.of("order " + i)).get();
+      await(bus.publish("orders", Message.of("order " + i)));
       if (i == 50) nodes.get(0).close();
     }
     Set<String> billed = new HashSet<>(); // an order in hand may be repeated

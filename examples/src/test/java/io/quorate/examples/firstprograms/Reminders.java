@@ -1,5 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.pubsub.*;
 import java.nio.file.Files;
@@ -11,21 +13,21 @@ import java.util.concurrent.*;
 final class Reminders {
   public static void main(String... args) throws Exception {
     Cluster node = Cluster.local(Files.createTempDirectory("nodes"), 1, "a").get(0);
-    node.ready().get();
+    await(node.ready());
     MessageBus bus = node.topics();
-    bus.create("reminders", TopicOptions.of(TopicKind.DURABLE)).get();
+    await(bus.create("reminders", TopicOptions.of(TopicKind.DURABLE)));
     BlockingQueue<String> due = new LinkedBlockingQueue<>();
     Subscriber mailer = reminder -> due.add(reminder.message().text());
-    bus.subscribe("reminders", SubscribeOptions.group("mailers"), mailer).get();
+    await(bus.subscribe("reminders", SubscribeOptions.group("mailers"), mailer));
     Instant tomorrow = Instant.now().plus(Duration.ofDays(1));
     for (int i = 0; i < Integer.parseInt(args[0]); i++) {
       Message later = Message.of("x".repeat(200)).withDeliverAt(tomorrow.plusSeconds(i));
       CompletableFuture<?>[] stored = new CompletableFuture<?>[1_000];
       Arrays.setAll(stored, each -> bus.publish("reminders", later));
-      CompletableFuture.allOf(stored).get();
+      await(CompletableFuture.allOf(stored));
     }
     Instant soon = Instant.ofEpochMilli(System.currentTimeMillis() + 500);
-    bus.publish("reminders", Message.of("call Ada").withDeliverAt(soon)).get();
+    await(bus.publish("reminders", Message.of("call Ada").withDeliverAt(soon)));
     System.out.println(due.take() + (Instant.now().isBefore(soon) ? ", early" : ", not early"));
     node.close();
   }

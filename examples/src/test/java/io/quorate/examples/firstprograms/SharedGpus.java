@@ -1,5 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
 import java.nio.file.Files;
@@ -9,29 +11,28 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** Jobs of three processes share four GPUs, and each job needs two of them. */
 final class SharedGpus {
+  static final Duration WAIT = Duration.ofMinutes(1);
   static final AtomicInteger IN_USE = new AtomicInteger();
   static final AtomicInteger MOST = new AtomicInteger();
 
   static void train(Coordination shared) {
-    var gpus = shared.semaphore("gpus", 4).acquire(2, Duration.ofMinutes(1)).join().orElseThrow();
     MOST.accumulateAndGet(IN_USE.addAndGet(2), Math::max);
-    shared.counter("jobs").add(1).join();
+    await(shared.counter("jobs").add(1));
     IN_USE.addAndGet(-2);
-    gpus.close();
   }
 
   public static void main(String... args) throws Exception {
     var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
-    nodes.forEach(node -> node.ready().join());
+    nodes.forEach(node -> await(node.ready()));
     var shared = nodes.stream().map(Cluster::coordination).toList();
     List<Thread> jobs = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
       Coordination node = shared.get(i % 3);
-      jobs.add(new Thread(() -> train(node)));
-      jobs.get(i).start();
+      var gpus = node.semaphore("gpus", 4);
+      jobs.add(Thread.startVirtualThread(() -> gpus.runWithPermits(2, WAIT, _ -> train(node))));
     }
     for (Thread job : jobs) job.join();
-    long done = shared.get(0).counter("jobs").get().join();
+    long done = await(shared.get(0).counter("jobs").get());
     System.out.println(done + " jobs done, at most " + MOST + " GPUs in use");
     nodes.forEach(Cluster::close);
   }

@@ -1,5 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.*;
 import java.nio.file.Files;
@@ -10,7 +12,7 @@ import java.util.concurrent.CountDownLatch;
 final class SharedQuota {
   public static void main(String... args) throws Exception {
     var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
-    nodes.forEach(node -> node.ready().join());
+    nodes.forEach(node -> await(node.ready()));
     var shared = nodes.stream().map(Cluster::coordination).toList();
     CountDownLatch ran = new CountDownLatch(1);
     LocalTime soon = LocalTime.now(ZoneOffset.UTC).plusSeconds(3);
@@ -20,7 +22,7 @@ final class SharedQuota {
     int calls = 0;
     for (Coordination node : shared) {
       SharedLimit quota = node.limit("provider", 100, Duration.ofMinutes(1));
-      while (quota.acquire(1, Duration.ofSeconds(1)).join()) {
+      while (await(quota.acquire(1, Duration.ofSeconds(1)))) {
         calls++;
       }
     }

@@ -1,9 +1,10 @@
 package io.quorate.examples.firstprograms;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.core.Environment;
 import io.quorate.replication.training.*;
-import java.nio.file.*;
-import java.util.*;
+import java.nio.file.Files;
 
 /** Two workers learn y = 3x + 1 from four points, one in each shard. A third node leads them. */
 final class TwoWorkers implements BatchSource<Integer> {
@@ -24,16 +25,15 @@ final class TwoWorkers implements BatchSource<Integer> {
   }
 
   public static void main(String... args) throws Exception {
-    List<Environment> nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
+    var nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
     TrainingOptions job = TrainingOptions.of("line", "v1", 4, 42);
     var lead = TrainingMaster.builder(nodes.get(0), job, Optimizer.sgd(0.1)).initial(new float[2]);
-    var report = lead.steps(500).open().report();
     for (Environment node : nodes.subList(1, 3)) {
       var worker = TrainingWorker.builder(node, job, TwoWorkers::gradient, new TwoWorkers());
       worker.parameters(2).master(nodes.get(0).self()).open();
     }
-    float[] line = report.get().parameters();
-    System.out.printf(Locale.ROOT, "y = %.2f x + %.2f%n", line[0], line[1]);
+    float[] line = await(lead.steps(500).open().report()).parameters();
+    System.out.printf(java.util.Locale.ROOT, "y = %.2f x + %.2f%n", line[0], line[1]);
     nodes.forEach(Environment::close);
   }
 }

@@ -1,5 +1,7 @@
 package io.quorate.examples.readme;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.coordination.Coordination;
@@ -70,7 +72,7 @@ abstract class OverviewExamples {
     TlsOptions tls = TlsOptions.of(Path.of("a.crt"), Path.of("a.key"), Path.of("ca.crt"));
     Cluster node =
         Cluster.open(ClusterOptions.of("a", initialMembers).withName("shop").withTls(tls));
-    node.ready().join();
+    await(node.ready());
 
     var stock = cluster.store("stock", Codec.STRING, Codec.LONG);
 
@@ -79,26 +81,26 @@ abstract class OverviewExamples {
 
   void store() {
     ConsistentStore<String, String> settings = cluster.store("app", Codec.STRING, Codec.STRING);
-    settings.put("model", "v7").join();
+    await(settings.put("model", "v7"));
 
     ShardOptions shards = new ShardOptions(16, 3, Optional.empty());
     ShardedStore<String, Long> bank = cluster.sharded("bank", Codec.STRING, Codec.LONG, shards);
-    bank.transact(tx -> tx.get("ada").thenAccept(n -> tx.put("ada", n.orElse(0L) + 1))).join();
+    await(bank.transact(tx -> tx.get("ada").thenAccept(n -> tx.put("ada", n.orElse(0L) + 1))));
 
     var features = QuorumStore.open(cluster, "features", Codec.STRING, Codec.LONG);
-    features.put("user-7", 42L).join();
+    await(features.put("user-7", 42L));
 
     var clicks = EventualStore.open(cluster, "clicks", Codec.STRING, Codec.LONG);
-    clicks.put("user-7", 1L).join();
+    await(clicks.put("user-7", 1L));
   }
 
   void replicate(Stock machine) {
     RaftNode<String, Long, Stock> group =
         cluster.raft().group("stock").open(machine, Codec.STRING, Codec.LONG);
     cluster.follow(group);
-    cluster.ready().join();
-    group.submit("add tea 3").join();
-    long tea = group.read(stock -> stock.count("tea"), Read.LINEARIZABLE).join();
+    await(cluster.ready());
+    await(group.submit("add tea 3"));
+    long tea = await(group.read(stock -> stock.count("tea"), Read.LINEARIZABLE));
   }
 
   void partition() {
@@ -110,10 +112,10 @@ abstract class OverviewExamples {
 
   void coordinate() {
     Coordination shared = cluster.coordination();
-    shared.counter("orders").add(1).join();
+    await(shared.counter("orders").add(1));
 
     DistributedLock lock = cluster.coordination().lock("invoices");
-    try (var held = lock.acquire(Duration.ofMinutes(1)).join().orElseThrow()) {
+    try (var held = await(lock.acquire(Duration.ofMinutes(1))).orElseThrow()) {
       System.out.println(held.fencingToken());
     }
 
@@ -123,9 +125,9 @@ abstract class OverviewExamples {
 
   void send() {
     MessageBus bus = cluster.topics();
-    bus.create("orders", TopicOptions.of(TopicKind.DURABLE)).join();
-    bus.subscribe("orders", SubscribeOptions.defaults(), System.out::println).join();
-    bus.publish("orders", Message.of("mug")).join();
+    await(bus.create("orders", TopicOptions.of(TopicKind.DURABLE)));
+    await(bus.subscribe("orders", SubscribeOptions.defaults(), System.out::println));
+    await(bus.publish("orders", Message.of("mug")));
   }
 
   void protect(URI first, URI second) throws Exception {
@@ -153,15 +155,15 @@ abstract class OverviewExamples {
     var master = TrainingMaster.builder(environment, options, Optimizer.momentum(0.1, 0.9));
     var worker = TrainingWorker.builder(environment, options, gradient, batches);
     master.initial(new float[650]).run(1).steps(1_000);
-    TrainingJob.open(cluster, options, master, worker.parameters(650)).ready().join();
+    await(TrainingJob.open(cluster, options, master, worker.parameters(650)).ready());
 
     CheckpointStore checkpoints = CheckpointStore.open(cluster, "ranker");
-    checkpoints.save(1, Map.of(), Map.of("w", ShardSource.of(bytes)), SaveProgress.NONE).join();
+    await(checkpoints.save(1, Map.of(), Map.of("w", ShardSource.of(bytes)), SaveProgress.NONE));
 
     ModelRegistry<float[], float[]> models = ModelRegistry.open(cluster, loader);
-    models.publish("ranker", "7", Path.of("ranker.onnx")).join();
-    models.release("ranker", "7").join();
-    float[] scores = models.predict("ranker", "user-7", inputs, deadline).join();
+    await(models.publish("ranker", "7", Path.of("ranker.onnx")));
+    await(models.release("ranker", "7"));
+    float[] scores = await(models.predict("ranker", "user-7", inputs, deadline));
     ModelServer<float[], float[]> server = models.server();
   }
 

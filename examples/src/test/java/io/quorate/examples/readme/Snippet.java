@@ -125,6 +125,7 @@ final class Snippet {
         && !block.readme().module().equals("resilience")) {
       CORE.forEach(name -> source.append("import io.quorate.core").append(name).append(".*;\n"));
       source.append("import io.quorate.consensus.cluster.*;\n");
+      source.append("import static io.quorate.core.Blocking.await;\n");
     }
     if (block.readme().folder().equals("replication/models")) {
       source.append("import io.quorate.models.*;\nimport io.quorate.resilience.Deadline;\n");

@@ -1,5 +1,7 @@
 package io.quorate.examples.services;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
@@ -56,7 +58,7 @@ final class FeatureStore {
   void add(Delivery delivery) {
     String line = delivery.message().text();
     String key = key(delivery.message().key().orElseThrow(), Order.parse(line).time());
-    days.update(key, day -> withLine(day.orElse(""), line)).join();
+    await(days.update(key, day -> withLine(day.orElse(""), line)));
   }
 
   private static String withLine(String day, String line) {
@@ -72,7 +74,7 @@ final class FeatureStore {
             .toList();
     List<Order> orders =
         reads.stream()
-            .flatMap(read -> read.join().stream())
+            .flatMap(read -> await(read).stream())
             .flatMap(day -> day.value().lines())
             .map(Order::parse)
             .filter(order -> !order.time().isBefore(start) && order.time().isBefore(time))
@@ -86,18 +88,18 @@ final class FeatureStore {
   public static void main(String... args) throws Exception {
     List<Cluster> nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
     var stores = nodes.stream().map(FeatureStore::new).toList();
-    nodes.forEach(node -> node.ready().join());
+    nodes.forEach(node -> await(node.ready()));
     MessageBus bus = stores.get(0).bus;
-    bus.create("orders", TopicOptions.of(TopicKind.DURABLE)).join();
+    await(bus.create("orders", TopicOptions.of(TopicKind.DURABLE)));
     for (FeatureStore store : stores) {
-      store.bus.subscribe("orders", SubscribeOptions.group("features"), store::add).join();
+      await(store.bus.subscribe("orders", SubscribeOptions.group("features"), store::add));
     }
     String first = "order-1,2026-03-02T12:00:00Z,30";
     String second = "order-2,2026-03-04T09:00:00Z,12";
     for (String order : List.of(first, second, first)) { // the first one is published twice
-      bus.publish("orders", Message.of(order).withKey("ada")).join();
+      await(bus.publish("orders", Message.of(order).withKey("ada")));
     }
-    while (bus.topics("orders").join().get(0).groups().get("features").lag() > 0) {
+    while (await(bus.topics("orders")).get(0).groups().get("features").lag() > 0) {
       Thread.sleep(10); // the subscribers are still at work
     }
 

@@ -1,5 +1,7 @@
 package io.quorate.examples.services;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
@@ -27,17 +29,17 @@ final class OrderPipeline {
     String customer = delivery.message().key().orElseThrow();
     String[] order = delivery.message().text().split(": ");
     long cents = Long.parseLong(order[1]);
-    accounts.putIfAbsent(customer, 0L).join();
-    while (accounts.get(order[0]).join().isEmpty()) {
-      var balance = accounts.get(customer).join().orElseThrow();
-      accounts
-          .transaction()
-          .ifAbsent(order[0])
-          .ifVersion(customer, balance.version())
-          .put(order[0], cents)
-          .put(customer, balance.value() + cents)
-          .commit()
-          .join();
+    await(accounts.putIfAbsent(customer, 0L));
+    while (await(accounts.get(order[0])).isEmpty()) {
+      var balance = await(accounts.get(customer)).orElseThrow();
+      await(
+          accounts
+              .transaction()
+              .ifAbsent(order[0])
+              .ifVersion(customer, balance.version())
+              .put(order[0], cents)
+              .put(customer, balance.value() + cents)
+              .commit());
     }
   }
 
@@ -46,24 +48,24 @@ final class OrderPipeline {
     List<NodeId> members = nodes.stream().map(Environment::self).toList();
     var services = nodes.stream().map(node -> new OrderPipeline(node, members)).toList();
     MessageBus bus = services.get(0).bus;
-    bus.create("orders.failed", TopicOptions.of(TopicKind.DURABLE)).join();
+    await(bus.create("orders.failed", TopicOptions.of(TopicKind.DURABLE)));
     Redelivery twice =
         Redelivery.defaults().withMaxDeliveries(2).withDeadLetterTopic("orders.failed");
-    bus.create("orders", TopicOptions.of(TopicKind.DURABLE).withRedelivery(twice)).join();
+    await(bus.create("orders", TopicOptions.of(TopicKind.DURABLE).withRedelivery(twice)));
     for (OrderPipeline service : services) {
-      service.bus.subscribe("orders", SubscribeOptions.group("tills"), service::charge).join();
+      await(service.bus.subscribe("orders", SubscribeOptions.group("tills"), service::charge));
     }
     BlockingQueue<Message> failed = new LinkedBlockingQueue<>();
     Subscriber support = letter -> failed.add(letter.message());
-    bus.subscribe("orders.failed", SubscribeOptions.defaults(), support).join();
+    await(bus.subscribe("orders.failed", SubscribeOptions.defaults(), support));
 
     for (String order : List.of("order-1: 500", "order-1: 500", "order-2: 250", "order-3: free")) {
-      bus.publish("orders", Message.of(order).withKey("ada")).join();
+      await(bus.publish("orders", Message.of(order).withKey("ada")));
     }
     Message letter = failed.take(); // the last order of the customer, so the others are done
     System.out.println(letter.text() + ", " + DeadLetterReason.of(letter).orElseThrow().reason());
     System.out.println(
-        "ada owes " + services.get(2).accounts.get("ada").join().orElseThrow().value());
+        "ada owes " + await(services.get(2).accounts.get("ada")).orElseThrow().value());
     nodes.forEach(Environment::close);
   }
 }

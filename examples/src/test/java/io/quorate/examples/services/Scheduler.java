@@ -1,5 +1,7 @@
 package io.quorate.examples.services;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
@@ -37,12 +39,12 @@ final class Scheduler {
   private void repeat(Duration pause, String job, LongConsumer work) {
     while (!node.ended().isDone()) {
       try (var turn =
-          shared.lock(job, LOCK_TTL).acquire(Duration.ofHours(1)).join().orElseThrow()) {
-        completed.putIfAbsent(job, 0L).join();
-        var before = completed.get(job).join().orElseThrow();
+          await(shared.lock(job, LOCK_TTL).acquire(Duration.ofHours(1))).orElseThrow()) {
+        await(completed.putIfAbsent(job, 0L));
+        var before = await(completed.get(job)).orElseThrow();
         work.accept(before.value() + 1);
         // Has no effect if another node has taken over because this one was suspended.
-        completed.compareAndSet(job, before.version(), before.value() + 1).join();
+        await(completed.compareAndSet(job, before.version(), before.value() + 1));
         LockSupport.parkNanos(pause.toNanos());
       } catch (RuntimeException e) {
         System.err.println(job + " is repeated: " + e);

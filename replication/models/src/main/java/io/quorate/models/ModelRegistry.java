@@ -45,9 +45,9 @@ import java.util.function.UnaryOperator;
  *
  * <pre>{@code
  * var models = ModelRegistry.open(cluster, files -> OnnxModel.openInPlace(files.path()));
- * models.publish("ranker", "7", Path.of("ranker.onnx")).join();
- * models.release("ranker", "7").join();
- * Tensors scores = models.predict("ranker", user, inputs, deadline).join();
+ * await(models.publish("ranker", "7", Path.of("ranker.onnx")));
+ * await(models.release("ranker", "7"));
+ * Tensors scores = await(models.predict("ranker", user, inputs, deadline));
  * }</pre>
  *
  * <p>Members of the cluster {@linkplain #open open} the registry, and keep its state. Any number of

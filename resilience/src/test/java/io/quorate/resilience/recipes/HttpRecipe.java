@@ -4,6 +4,7 @@ import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Outcome;
 import io.quorate.resilience.Retry;
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -85,11 +86,12 @@ final class HttpRecipe {
   }
 
   /** Sends an order that must not be placed twice. Each redirect is a separate call. */
-  HttpResponse<String> order(HttpRequest order) throws Exception {
+  HttpResponse<String> order(HttpRequest order) throws IOException, InterruptedException {
     HttpRequest request = order;
     for (int hop = 1; ; hop++) {
       HttpRequest sent = request;
-      HttpResponse<String> answer = orders.call(() -> client.send(sent, BodyHandlers.ofString()));
+      HttpResponse<String> answer =
+          orders.callInterruptibly(() -> client.send(sent, BodyHandlers.ofString()));
       Optional<String> location = answer.headers().firstValue("Location");
       boolean isRedirect = answer.statusCode() == 307 || answer.statusCode() == 308;
       if (!isRedirect || location.isEmpty() || hop == 5) {

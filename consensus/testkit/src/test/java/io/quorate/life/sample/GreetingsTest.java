@@ -1,5 +1,6 @@
 package io.quorate.life.sample;
 
+import static io.quorate.core.Blocking.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.quorate.core.codec.Codec;
@@ -11,9 +12,9 @@ class GreetingsTest {
   void another_node_reads_the_greeting() {
     try (TestCluster cluster = TestCluster.start(3)) {
       var stores = cluster.open(node -> node.store("greetings", Codec.STRING, Codec.STRING));
-      stores.get(0).put("en", "hello").join();
+      await(stores.get(0).put("en", "hello"));
       cluster.node(0).close();
-      assertEquals("hello", stores.get(2).get("en").join().orElseThrow().value());
+      assertEquals("hello", await(stores.get(2).get("en")).orElseThrow().value());
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.quorate.kafka;
 
+import static io.quorate.core.Blocking.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.Environment;
@@ -47,8 +48,8 @@ class ReadmeTest {
               });
 
       MessageBus bus = KafkaBus.open(environment, clients, KafkaBusOptions.of("shop"));
-      bus.create("model.updated", KafkaBus.topicOptions()).join();
-      bus.publish("model.updated", Message.of("v124").withKey("ranker")).join();
+      await(bus.create("model.updated", KafkaBus.topicOptions()));
+      await(bus.publish("model.updated", Message.of("v124").withKey("ranker")));
 
       List<TopicStatus> topics = bus.topics("model.*").join();
       assertThat(topics).singleElement().extracting(TopicStatus::topic).isEqualTo("model.updated");

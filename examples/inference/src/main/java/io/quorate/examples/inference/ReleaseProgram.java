@@ -1,5 +1,7 @@
 package io.quorate.examples.inference;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.inference.RemoteModel;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.RealTime;
@@ -22,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -141,18 +142,17 @@ public final class ReleaseProgram implements AutoCloseable {
       Tensors inputs = Tensors.of("x", Tensor.row(SevenSegmentData.reading(digit, random)));
       try {
         Tensors answer =
-            router
-                .call(
+            await(
+                router.call(
                     "user" + random.nextInt(),
                     version ->
                         guard.callAsync(
                             replicas,
                             (replica, attempt) ->
-                                replica.version(version).infer(inputs, attempt.deadline())))
-                .join();
+                                replica.version(version).infer(inputs, attempt.deadline()))));
         (SevenSegmentData.digit(answer.get("y").floats()) == digit ? right : failed).increment();
-      } catch (CompletionException e) {
-        out.println("call failed: " + e.getCause());
+      } catch (RuntimeException e) {
+        out.println("call failed: " + e);
         failed.increment();
       }
       calls.release();

@@ -1,5 +1,7 @@
 package io.quorate.examples.systems;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
@@ -32,16 +34,16 @@ final class EmbeddedSystems implements BackingSystems {
     environment =
         Environment.real(EnvironmentOptions.of(SELF, "recommender").withDataDirectory(directory));
     profiles =
-        EventualStore.open(
+        await(
+            EventualStore.open(
                 environment,
                 List.of(SELF),
                 Codec.STRING,
                 Codec.STRING,
-                EventualOptions.in("profiles"))
-            .join();
+                EventualOptions.in("profiles")));
     broker = Broker.openInMemory(environment, "recommender");
     bus = MessageBus.open(environment, broker, BusOptions.defaults());
-    bus.create(MODELS, TopicOptions.of(TopicKind.DURABLE).withPartitions(1).asCompacted()).join();
+    await(bus.create(MODELS, TopicOptions.of(TopicKind.DURABLE).withPartitions(1).asCompacted()));
   }
 
   @Override

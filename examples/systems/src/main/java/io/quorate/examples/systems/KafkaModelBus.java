@@ -1,5 +1,7 @@
 package io.quorate.examples.systems;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.core.Environment;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.kafka.KafkaBus;
@@ -52,8 +54,8 @@ final class KafkaModelBus implements AutoCloseable {
                     new ByteArrayDeserializer(),
                     new ByteArrayDeserializer()));
     bus = KafkaBus.open(environment, clients, KafkaBusOptions.of("shop"));
-    bus.create(BackingSystems.MODELS, KafkaBus.topicOptions().withPartitions(1).asCompacted())
-        .join();
+    await(
+        bus.create(BackingSystems.MODELS, KafkaBus.topicOptions().withPartitions(1).asCompacted()));
   }
 
   private static Map<String, Object> cluster(int port) {

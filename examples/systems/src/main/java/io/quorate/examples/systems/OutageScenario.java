@@ -1,5 +1,8 @@
 package io.quorate.examples.systems;
 
+import static io.quorate.core.Blocking.await;
+
+import io.quorate.core.OperationException;
 import io.quorate.core.pubsub.Message;
 import io.quorate.examples.recommender.Visits;
 import io.quorate.examples.systems.BackingSystems.Part;
@@ -10,7 +13,6 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.zip.CRC32C;
@@ -73,7 +75,7 @@ final class OutageScenario {
       Map<String, String> profiles = new LinkedHashMap<>();
       visitors.forEach(
           each -> profiles.put("" + each.user(), RecommendedPages.text(each.visited())));
-      systems.profiles().putAll(profiles).join();
+      await(systems.profiles().putAll(profiles));
       for (String name : REGIONS) {
         regions.add(new RegionService(name, systems, first));
       }
@@ -144,10 +146,10 @@ final class OutageScenario {
   private boolean publish(RecommendationModel model) {
     try {
       Message message = Message.of(model.encode()).withKey("recommender");
-      systems.bus().publish(BackingSystems.MODELS, message).join();
+      await(systems.bus().publish(BackingSystems.MODELS, message));
       acknowledgedVersion = model.version();
       return true;
-    } catch (CompletionException e) {
+    } catch (OperationException e) {
       return false;
     }
   }
@@ -155,7 +157,7 @@ final class OutageScenario {
   private boolean isNothingLost() throws Exception {
     int lost = 0;
     for (Map.Entry<Integer, Integer> visit : acknowledged.entrySet()) {
-      String profile = systems.profiles().get("" + visit.getKey()).join().value().orElse("");
+      String profile = await(systems.profiles().get("" + visit.getKey())).value().orElse("");
       lost += RecommendedPages.pages(profile).contains(visit.getValue()) ? 0 : 1;
     }
     out.printf("%n%d visits were acknowledged, %d of them are lost.%n", acknowledged.size(), lost);

@@ -1,5 +1,7 @@
 package io.quorate.examples.systems;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.examples.systems.BackingSystems.Replica;
 import java.util.concurrent.CompletableFuture;
 
@@ -27,7 +29,7 @@ final class RegionModelReplica implements BackingSystems.Part {
   /** Waits until the replica uses {@code next}; a stopped replica loads it at its restart. */
   void load(RecommendationModel next) {
     model = next;
-    replica.load(next).exceptionally(dead -> null).toCompletableFuture().join();
+    await(replica.load(next).exceptionally(dead -> null));
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.quorate.examples.systems;
 
+import static io.quorate.core.Blocking.await;
+
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.quorate.core.pubsub.Delivery;
@@ -99,13 +101,13 @@ final class RegionService implements BackingSystems.Part, AutoCloseable {
     systems.shared().ifPresent(shared -> kept.secondLevel(shared, LONGEST_WAIT));
     cache = kept.build();
     models =
-        systems
-            .bus()
-            .subscribe(
-                BackingSystems.MODELS,
-                SubscribeOptions.defaults().withStart(StartPosition.RETAINED),
-                this::load)
-            .join();
+        await(
+            systems
+                .bus()
+                .subscribe(
+                    BackingSystems.MODELS,
+                    SubscribeOptions.defaults().withStart(StartPosition.RETAINED),
+                    this::load));
     server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 0);
     port = server.getAddress().getPort();
     threads = Executors.newFixedThreadPool(THREADS);
@@ -142,7 +144,7 @@ final class RegionService implements BackingSystems.Part, AutoCloseable {
 
   private String recommend(String user) {
     try {
-      return cache.value(user).join().serve();
+      return await(cache.value(user)).serve();
     } catch (RuntimeException e) {
       // Neither the profile nor the memory is available: answers from the model's popular pages.
       RecommendationModel known = model;
@@ -175,11 +177,11 @@ final class RegionService implements BackingSystems.Part, AutoCloseable {
     int comma = query.indexOf(',');
     String user = query.substring(0, comma);
     int page = Integer.parseInt(query.substring(comma + 1));
-    List<Integer> visited = new ArrayList<>(visited(user).join());
+    List<Integer> visited = new ArrayList<>(await(visited(user)));
     if (!visited.contains(page)) {
       visited.add(page);
       String text = RecommendedPages.text(visited);
-      profiles.callAsync(attempt -> systems.profiles().put(user, text)).join();
+      await(profiles.callAsync(attempt -> systems.profiles().put(user, text)));
     }
     cache.invalidate(user);
     return "stored";

@@ -1,5 +1,7 @@
 package io.quorate.examples.torch;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.models.ModelRegistry;
@@ -32,7 +34,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 
 /**
  * One process of {@link TextProgram}. It trains, and then takes the commands {@code release} and
@@ -96,7 +97,7 @@ final class TextNode {
           }
         };
     try (TorchReplica replica = TorchReplica.open(torch, export)) {
-      cluster.ready().join();
+      await(cluster.ready());
       TrainingJob job =
           TrainingJob.open(
               cluster,
@@ -107,8 +108,8 @@ final class TextNode {
                   .listener(progress),
               TrainingWorker.builder(
                   cluster.environment(), options, replica, text.batches(export)));
-      job.ended().join();
-      return job.model().join();
+      await(job.ended());
+      return await(job.model());
     }
   }
 
@@ -117,15 +118,12 @@ final class TextNode {
     export.writeServingPackage(model, file);
     for (String version : List.of("trained", "untrained")) {
       Path source = version.equals("trained") ? file : exportFolder.resolve("serving.pt2");
-      models.publish(MODEL, version, source).join();
+      await(models.publish(MODEL, version, source));
       try {
         ReleaseOptions atOnce = ReleaseOptions.defaults().withSteps();
-        models.release(MODEL, version, atOnce, ReleaseGate.of(this::score)).join();
+        await(models.release(MODEL, version, atOnce, ReleaseGate.of(this::score)));
         IO.println("verdict the " + version + " version has passed the gate");
-      } catch (CompletionException e) {
-        if (!(e.getCause() instanceof RolledBackException refusal)) {
-          throw e;
-        }
+      } catch (RolledBackException refusal) {
         IO.println("verdict the " + version + " version was refused: " + refusal.getMessage());
       }
     }
@@ -155,7 +153,7 @@ final class TextNode {
       Tensors request = request(Arrays.copyOfRange(written, at - ByteText.CONTEXT, at));
       CompletableFuture<Tensors> answer =
           models.predict(MODEL, "reader", request, Deadline.after(Duration.ofMinutes(1)));
-      written[at] = (byte) sample(answer.join().get("next").floats(), random);
+      written[at] = (byte) sample(await(answer).get("next").floats(), random);
     }
     return new String(written, StandardCharsets.UTF_8);
   }

@@ -1,5 +1,6 @@
 package io.quorate.cassandra;
 
+import static io.quorate.core.Blocking.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -163,7 +164,7 @@ class CassandraKeyValueTest {
     KeyValue<String, byte[]> profiles =
         new CassandraKeyValue<>(
             session, "shop.profiles", Codec.STRING, Codec.BYTES, NodeId.of("web-1"));
-    profiles.put("user-1", bytes).join();
+    await(profiles.put("user-1", bytes));
 
     try (Environment environment =
         Environment.real(
@@ -185,13 +186,12 @@ class CassandraKeyValueTest {
               WriteOptions.at(Consistency.QUORUM).withTimeToLive(Duration.ofHours(1)))
           .join();
 
-      embedded
-          .forEach((user, found) -> {
+      await(
+          embedded.forEach((user, found) -> {
             var sameExpiry =
                 new WriteOptions(Consistency.QUORUM, Duration.ofSeconds(2), found.timeToLive());
-            profiles.put(user, found.value().orElseThrow(), sameExpiry).join();
-          })
-          .join();
+            await(profiles.put(user, found.value().orElseThrow(), sameExpiry));
+          }));
     }
 
     assertThat(profiles.get("user-1").join().value()).hasValue(bytes);

@@ -1,5 +1,6 @@
 package io.quorate.delta;
 
+import static io.quorate.core.Blocking.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -175,7 +176,7 @@ class DeltaTableTest {
     try (Environment environment = Environment.local(state, "worker").get(0)) {
       DeltaTable table = DeltaTable.of(DataFolder.of(folder));
       ExampleFormat<Long> format = ParquetFormat.of(List.of("id"), row -> row.integer("id"));
-      FileBatches<Long> ids = FileBatches.open(environment, table, format, options).join();
+      FileBatches<Long> ids = await(FileBatches.open(environment, table, format, options));
 
       try (ids) {
         assertThat(ids.batch(0, 0, 0, 1)).hasSize(399).noneMatch(id -> id % 3 == 0);

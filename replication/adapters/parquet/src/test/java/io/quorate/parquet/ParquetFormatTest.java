@@ -1,5 +1,6 @@
 package io.quorate.parquet;
 
+import static io.quorate.core.Blocking.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -260,7 +261,7 @@ class ParquetFormatTest {
         ParquetFormat.of(
             List.of("id", "vector"), row -> new Item(row.integer("id"), row.floats("vector")));
     FileBatches<Item> items =
-        FileBatches.open(environment, DataFolder.of(directory), format, options).join();
+        await(FileBatches.open(environment, DataFolder.of(directory), format, options));
 
     try (items) {
       assertThat(items.batch(0, 0, 0, 1))

@@ -1,5 +1,7 @@
 package io.quorate.pytorch;
 
+import static io.quorate.core.Blocking.await;
+
 import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Activation;
 import ai.djl.nn.SequentialBlock;
@@ -68,7 +70,7 @@ public final class Circle {
           .master(nodes.get(0).self())
           .open();
     }
-    float[] trained = master.report().get().parameters();
+    float[] trained = await(master.report()).parameters();
 
     try (Model<Tensor, Tensor> model = circle.open(trained, List.of())) {
       for (Tensor scores : model.predict(List.of(Tensor.row(0, 0.1f), Tensor.row(0.9f, -0.8f)))) {

@@ -1,5 +1,7 @@
 package io.quorate.pytorch;
 
+import static io.quorate.core.Blocking.await;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.Environment;
@@ -53,7 +55,7 @@ public final class Nightly {
                     FEATURES.stream().mapToDouble(row::number).toArray(), row.integer("label")));
     DeltaTable newest = DeltaTable.of(DataFolder.of(tables.resolve(table)));
     FileBatchOptions options = FileBatchOptions.of(64, SHARDS, 42);
-    return FileBatches.open(cluster.environment(), newest, format, options).join();
+    return await(FileBatches.open(cluster.environment(), newest, format, options));
   }
 
   /** Trains the model of one night. Safe to repeat after any restart. */
@@ -73,7 +75,7 @@ public final class Nightly {
                   .epochs(5),
               TrainingWorker.builder(node, options, network.gradient(), scaled)
                   .parameters(network.size()));
-      return classifier.weights(job.model().join(), job.batches(scaled).join(), SHARDS);
+      return classifier.weights(await(job.model()), await(job.batches(scaled)), SHARDS);
     }
   }
 
@@ -86,8 +88,8 @@ public final class Nightly {
       }
     }
     String version = weights.lineage().get("run");
-    models.publish("churn", version, weights).join();
-    models.releaseOnce("churn", version).join();
+    await(models.publish("churn", version, weights));
+    await(models.releaseOnce("churn", version));
   }
 
   /** Takes this node, all initial members, the script and the folder of the tables. */

@@ -38,7 +38,7 @@ import java.util.function.Supplier;
  *         options,
  *         TrainingMaster.builder(node, options, optimizer).initial(initial).run(1).steps(20_000),
  *         TrainingWorker.builder(node, options, gradients, batches).parameters(initial.length));
- * TrainingModel trained = job.model().join();
+ * TrainingModel trained = await(job.model());
  * }</pre>
  */
 public final class TrainingJob implements Lifecycle {

@@ -1,5 +1,6 @@
 package io.quorate.torch.training;
 
+import static io.quorate.core.Blocking.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
@@ -57,7 +58,7 @@ class TrainingPageTest {
       Optimizer optimizer = Optimizer.adamW(AdamOptions.of(0.01, 0.1)).clipped(1);
       TrainingModel trained;
       try (FileBatches<Tensors> batches =
-              FileBatches.open(node, DataFolder.of(table), format, sizes).join();
+              await(FileBatches.open(node, DataFolder.of(table), format, sizes));
           TorchReplica replica = TorchReplica.open(Torch.load(python), export)) {
         TrainingJob job =
             TrainingJob.open(
@@ -65,13 +66,13 @@ class TrainingPageTest {
                 options,
                 TrainingMaster.builder(node, options, optimizer).run(1).epochs(3),
                 TrainingWorker.builder(node, options, replica, batches));
-        job.ended().join();
-        trained = job.model().join();
+        await(job.ended());
+        trained = await(job.model());
       }
 
       export.writeServingPackage(trained, folder.resolve("model.pt2"));
-      models.publish("writer", "1", folder.resolve("model.pt2")).join();
-      models.release("writer", "1").join();
+      await(models.publish("writer", "1", folder.resolve("model.pt2")));
+      await(models.release("writer", "1"));
 
       try (OutputStream out = Files.newOutputStream(folder.resolve("model.safetensors"))) {
         export.weights(trained).write(out);
