@@ -1,9 +1,7 @@
 package io.quorate.resilience;
 
-import java.net.SocketTimeoutException;
-import java.util.Set;
+import io.quorate.resilience.judge.TimeoutClassifier;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeoutException;
 
 /**
  * The classification of one attempt. Guards, balancers, canaries and deployments all act on it. It
@@ -27,10 +25,6 @@ public enum Verdict {
   FAILED(Outcome.FAILURE),
   /** The attempt was not sent, or its caller stopped waiting before the time was up. */
   CANCELLED(Outcome.IGNORED);
-
-  /** By name, since this module does not require {@code java.net.http}. */
-  private static final Set<String> HTTP_TIMEOUTS =
-      Set.of("java.net.http.HttpTimeoutException", "java.net.http.HttpConnectTimeoutException");
 
   private final Outcome outcome;
 
@@ -84,19 +78,13 @@ public enum Verdict {
     }
     Throwable failure = thrown == null ? null : Failures.unwrapped(thrown);
     if (outcome == Outcome.FAILURE) {
-      return isTimeout(failure) ? TIMED_OUT : FAILED;
+      return TimeoutClassifier.isTimeout(failure) ? TIMED_OUT : FAILED;
     }
     if (failure instanceof RejectedException) {
       return REFUSED;
     }
-    return Guard.isNobodyWaiting(failure) || isTimeout(failure) ? CANCELLED : INVALID;
-  }
-
-  /** Names are compared for the JDK's HTTP client, which this module does not require. */
-  private static boolean isTimeout(Throwable failure) {
-    return failure instanceof TimedOutException
-        || failure instanceof TimeoutException
-        || failure instanceof SocketTimeoutException
-        || failure != null && HTTP_TIMEOUTS.contains(failure.getClass().getName());
+    return Guard.isNobodyWaiting(failure) || TimeoutClassifier.isTimeout(failure)
+        ? CANCELLED
+        : INVALID;
   }
 }

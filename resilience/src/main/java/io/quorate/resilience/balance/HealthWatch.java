@@ -5,6 +5,7 @@ import io.quorate.resilience.balance.HealthChecker.Listener;
 import io.quorate.resilience.balance.HealthChecker.Options;
 import io.quorate.resilience.balance.HealthChecker.Probe;
 import io.quorate.resilience.judge.TargetName;
+import io.quorate.resilience.judge.TimeoutClassifier;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
@@ -207,7 +208,8 @@ final class HealthWatch<T> {
       lastPassedRound = passed ? current : lastPassedRound;
       failed += passed ? 0 : 1;
       unanswered += timedOut ? 1 : 0;
-      boolean changed = hysteresis.accept(passed, timedOut);
+      boolean changed =
+          hysteresis.accept(passed, timedOut || TimeoutClassifier.isTimeout(failure));
       boolean healthy = hysteresis.healthy();
       long tookNanos =
           timedOut ? timeoutNanos : Math.max(0, parts.clock().getAsLong() - startNanos);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.resilience.Guard;
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -52,6 +53,20 @@ class FirstHealthCheckTest {
     builder.health(
         (url, _) ->
             url.endsWith("b") ? new CompletableFuture<>() : CompletableFuture.completedFuture(true),
+        options);
+
+    assertThat(called(builder.build(URLS))).containsAll(URLS);
+  }
+
+  @Test
+  void the_timeout_of_the_checks_own_client_does_not_decide() {
+    builder.health(
+        url -> {
+          if (url.endsWith("b")) {
+            throw new SocketTimeoutException("connect timed out");
+          }
+          return true;
+        },
         options);
 
     assertThat(called(builder.build(URLS))).containsAll(URLS);
