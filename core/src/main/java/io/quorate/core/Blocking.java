@@ -30,8 +30,9 @@ public final class Blocking {
    * exception. An {@code IOException} arrives as the cause of an {@code UncheckedIOException}, and
    * another checked exception as the cause of a {@code CompletionException}.
    *
-   * <p>An interrupt ends the wait, and stays set. It withdraws a request for a lock, for permits or
-   * for a subscription. Other calls continue, and other threads may still wait for them.
+   * <p>An interrupt ends the wait, and stays set. It withdraws a request for a lock, for permits,
+   * for a kept value or for a subscription, and a transaction over shards begins no further
+   * attempt. Other calls continue, and other threads may still wait for them.
    *
    * @throws IndeterminateException if the thread is interrupted before the call has ended; its
    *     cause is the {@code InterruptedException}

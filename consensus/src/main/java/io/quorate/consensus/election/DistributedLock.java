@@ -99,7 +99,7 @@ public final class DistributedLock {
   public <T, X extends Exception> T callWithLock(
       Duration timeout, BlockingWork<? super Held, T, X> work) throws X {
     Objects.requireNonNull(work, "work");
-    return use().call(request(timeout, kept -> {}), work);
+    return use().<T, X>call(request(timeout, kept -> {}), work::call);
   }
 
   /**
@@ -110,7 +110,12 @@ public final class DistributedLock {
   public <X extends Exception> void runWithLock(
       Duration timeout, BlockingAction<? super Held, X> work) throws X {
     Objects.requireNonNull(work, "work");
-    use().callAction(request(timeout, kept -> {}), work);
+    this.<Void, X>callWithLock(
+        timeout,
+        held -> {
+          work.run(held);
+          return null;
+        });
   }
 
   private ScopedResourceUse<Held> use() {

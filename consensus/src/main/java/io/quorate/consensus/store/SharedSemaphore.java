@@ -125,7 +125,7 @@ public final class SharedSemaphore {
   public <T, X extends Exception> T callWithPermits(
       int count, Duration timeout, BlockingWork<? super Kept, T, X> work) throws X {
     Objects.requireNonNull(work, "work");
-    return use().call(request(count, timeout, kept -> {}), work);
+    return use().<T, X>call(request(count, timeout, kept -> {}), work::call);
   }
 
   /**
@@ -136,7 +136,13 @@ public final class SharedSemaphore {
   public <X extends Exception> void runWithPermits(
       int count, Duration timeout, BlockingAction<? super Kept, X> work) throws X {
     Objects.requireNonNull(work, "work");
-    use().callAction(request(count, timeout, kept -> {}), work);
+    this.<Void, X>callWithPermits(
+        count,
+        timeout,
+        held -> {
+          work.run(held);
+          return null;
+        });
   }
 
   private ScopedResourceUse<Kept> use() {

@@ -131,7 +131,7 @@ class UpdateTest {
     }
 
     assertThat(millis[1] - millis[0]).isBetween(30L, 50L);
-    assertThat(millis[0]).as("one read and one write").isLessThan(4 * 40);
+    assertThat(millis[0]).as("a read and a write of two round trips each").isLessThan(5 * 40);
   }
 
   @ParameterizedTest

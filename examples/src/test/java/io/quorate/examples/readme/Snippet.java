@@ -84,7 +84,9 @@ final class Snippet {
 
   /** Returns whether it is a class of its own rather than some statements. */
   boolean isWhole() {
-    return block.text().matches("(?s).*(^|\n)(public |final )*(class|record|interface) .*");
+    // A record without a body may be local to the statements that follow it.
+    String text = block.text().replaceAll("(?m)^record .*\\{}$", "");
+    return text.matches("(?s).*(^|\n)(public |final )*(class|record|interface) .*");
   }
 
   /** The test that runs this snippet instead of {@link #run}. */
