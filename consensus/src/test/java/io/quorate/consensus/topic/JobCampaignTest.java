@@ -17,6 +17,7 @@ import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -57,6 +58,9 @@ class JobCampaignTest {
     final Set<String> busyKeys = new TreeSet<>();
     final List<String> overlaps = new ArrayList<>();
     boolean databaseIsDown;
+
+    /** True if failures get the delay that a bus of 0.4.0 chose while other messages succeeded. */
+    boolean hasFormerDelays;
 
     Run(long seed) {
       sim =
@@ -226,6 +230,8 @@ class JobCampaignTest {
             CompletableFuture<Void> done = new CompletableFuture<>();
             if (key.equals("ignored")) {
               done.complete(null);
+            } else if (key.startsWith("a") && run.databaseIsDown && run.hasFormerDelays) {
+              return job.nack(Duration.ofSeconds(1));
             } else if (key.startsWith("a") && run.databaseIsDown) {
               throw new IllegalStateException("the database of tenant a is down");
             } else if (number != 7 || !hung.add(key)) {
@@ -254,6 +260,10 @@ class JobCampaignTest {
       }
     }
     run.databaseIsDown = false;
+    for (String key : published.keySet()) {
+      published.get(key).add(900);
+      run.bus(0).publish("jobs", Message.of("900").withKey(key));
+    }
     run.sim.run(Duration.ofSeconds(70));
 
     List<String> violations = new ArrayList<>();
@@ -263,7 +273,12 @@ class JobCampaignTest {
     if (run.lag() > 0) {
       violations.add("not caught up");
     } else if (!handled.equals(published)) {
-      violations.add("keys out of order: " + handled);
+      violations.add("not all handled");
+    }
+    if (handled.entrySet().stream()
+        .anyMatch(
+            key -> Collections.indexOfSubList(published.get(key.getKey()), key.getValue()) != 0)) {
+      violations.add("keys out of order");
     }
     return violations;
   }
@@ -276,7 +291,18 @@ class JobCampaignTest {
     }
   }
 
-  /** The control: the broker keeps the rules of 0.4.0 until each member has confirmed its level. */
+  /** The control. */
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void under_the_rules_of_the_former_release_it_makes_dead_letters_and_reorders_keys(long seed) {
+    try (Run run = new Run(seed)) {
+      run.hasFormerDelays = true;
+
+      assertThat(playTenants(run)).contains("dead letters", "not all handled", "keys out of order");
+    }
+  }
+
+  /** The broker keeps the rules of 0.4.0 until each member has confirmed its level. */
   @ParameterizedTest
   @MethodSource("seeds")
   void under_the_former_level_that_outage_makes_no_dead_letter_but_ends_late(long seed) {

@@ -9,6 +9,10 @@ import java.util.Objects;
  * <p>With {@link Overflow#REFUSE}, unsettled messages do not expire. They may also exceed a limit
  * that has its default value, up to 1,000,000 messages and 256 MiB, unless the topic is compacted.
  *
+ * <p>A message that is not settled yet, for example because it waits for a retry, keeps all later
+ * ones stored. For its first 30 minutes, the settled ones among them do not count against the
+ * limits. That does not apply to compacted topics, or on Kafka.
+ *
  * <p>A read-only subscriber counts as the one subscriber that {@link Overflow#REFUSE} requires, but
  * holds no message back. Behind a bad message of a busy key, the {@link Gap} for dropped messages
  * may include messages of other keys that the subscriber has received.
