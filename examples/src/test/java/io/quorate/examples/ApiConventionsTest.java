@@ -142,7 +142,7 @@ class ApiConventionsTest {
       Set.of(
           "io.quorate.core.membership.Listening calls"
               + " io.quorate.core.membership.MembershipListener",
-          "io.quorate.core.pubsub.bus.BusSubscription calls io.quorate.core.pubsub.Subscriber",
+          "io.quorate.core.pubsub.bus.SubscriberRunner calls io.quorate.core.pubsub.Subscriber",
           "io.quorate.replication.training.node.TrainingProgressReporter calls"
               + " io.quorate.replication.training.TrainingListener",
           "io.quorate.core.wal.LoopNotifier calls io.quorate.core.wal.DurabilityListener",
@@ -181,13 +181,13 @@ class ApiConventionsTest {
   private static final List<String> EXECUTOR_USERS =
       List.of(
           "EntryApplier",
-          "BusSubscription",
           "FileBatches",
           "LocalGroupConfig",
           "LocalWatch",
           "RowServerDriver",
           "RunFolder",
           "ShardSubscription",
+          "SubscriberRunner",
           "PoisonMessageGate",
           "TopicMachine",
           "TransactionFunctionRunner",

@@ -117,7 +117,7 @@ class DeterminismRulesTest {
               "io.quorate.core.future.UninterruptibleWait", "waits on whichever thread closes"),
           Map.entry("io.quorate.core.Blocking", "passes on an interrupt"),
           Map.entry("io.quorate.core.admin.ChunkPipe", "passes on an interrupt"),
-          Map.entry("io.quorate.core.pubsub.bus.BusSubscription", "notices an interrupt"),
+          Map.entry("io.quorate.core.pubsub.bus.SubscriberRunner", "notices an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.BusShutdownLatch", "passes on an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.SubscriberInvoker", "tells who calls from within"),
           Map.entry("io.quorate.core.onnx.OnnxWeightFiles", "reads the user's model"),

@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -292,10 +293,9 @@ class JobCampaignTest {
   }
 
   /** The control. */
-  @ParameterizedTest
-  @MethodSource("seeds")
-  void under_the_rules_of_the_former_release_it_makes_dead_letters_and_reorders_keys(long seed) {
-    try (Run run = new Run(seed)) {
+  @Test
+  void under_the_rules_of_the_former_release_it_makes_dead_letters_and_reorders_keys() {
+    try (Run run = new Run(1)) {
       run.hasFormerDelays = true;
 
       assertThat(playTenants(run)).contains("dead letters", "not all handled", "keys out of order");

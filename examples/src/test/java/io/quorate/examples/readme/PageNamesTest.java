@@ -25,6 +25,7 @@ class PageNamesTest {
       Set.of(
           "AutoNonVariableTypeMode",
           "Context.taskWrapping",
+          "EnableScheduling",
           "LongSerializer",
           "MyService",
           "SchedulerLock",

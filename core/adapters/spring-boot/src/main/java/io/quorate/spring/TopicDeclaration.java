@@ -7,6 +7,7 @@ import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -27,9 +28,14 @@ import org.springframework.util.StringUtils;
  *
  * @param codec the name of the bean that encodes its values
  * @param statesPartitions false if an existing topic may have any number of partitions
+ * @param stated the settings that have a value, among those that an existing topic can change
  */
 record TopicDeclaration(
-    String name, TopicOptions options, Optional<String> codec, boolean statesPartitions) {
+    String name,
+    TopicOptions options,
+    Optional<String> codec,
+    boolean statesPartitions,
+    List<TopicSettingsReconciler.Setting> stated) {
   static final String PREFIX = "quorate.topics";
 
   private static final TopicProperties DEFAULTS =
@@ -58,7 +64,8 @@ record TopicDeclaration(
           TopicPattern.requireTopic(name),
           optionsOf(given),
           text(given.codec()),
-          given.partitions() != null);
+          given.partitions() != null,
+          TopicSettingsReconciler.Setting.statedIn(given));
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(keyOf(name) + ": " + e.getMessage(), e);
     }

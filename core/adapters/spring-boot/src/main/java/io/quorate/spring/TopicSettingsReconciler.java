@@ -5,7 +5,6 @@ import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Redelivery;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicOptions;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -20,7 +19,8 @@ import org.slf4j.LoggerFactory;
  * Applies changed settings of {@code quorate.topics} to existing topics. The cluster remembers each
  * value that a setting has had, and only a new value is applied. So a process with unchanged or
  * older settings undoes neither a newer release nor a call of {@link MessageBus#change}. The first
- * settings of a topic are only recorded, since they may be older than its options.
+ * settings of a topic are only recorded, since they may be older than its options. A setting that
+ * is not stated changes nothing, since another application may own the topic.
  *
  * <p>The record of a topic has one line {@code SETTING=VALUE} for each value.
  */
@@ -28,20 +28,30 @@ final class TopicSettingsReconciler {
   private static final Logger log = LoggerFactory.getLogger(TopicSettingsReconciler.class);
 
   /** The settings that an existing topic can change. Their names are stored. */
-  private enum Setting {
-    MAX_MESSAGES(options -> options.retention().maxMessages()),
-    MAX_SIZE(options -> options.retention().maxBytes()),
-    MAX_AGE(options -> options.retention().maxAge()),
-    OVERFLOW(TopicOptions::overflow),
-    MAX_MESSAGE_SIZE(TopicOptions::maxMessageBytes),
-    MAX_DELIVERIES(options -> options.redelivery().maxDeliveries()),
-    DEAD_LETTER_TOPIC(options -> options.redelivery().deadLetterTopic().orElse(""));
+  enum Setting {
+    MAX_MESSAGES(TopicProperties::maxMessages, options -> options.retention().maxMessages()),
+    MAX_SIZE(TopicProperties::maxSize, options -> options.retention().maxBytes()),
+    MAX_AGE(TopicProperties::maxAge, options -> options.retention().maxAge()),
+    OVERFLOW(TopicProperties::overflow, TopicOptions::overflow),
+    MAX_MESSAGE_SIZE(TopicProperties::maxMessageSize, TopicOptions::maxMessageBytes),
+    MAX_DELIVERIES(TopicProperties::maxDeliveries, options -> options.redelivery().maxDeliveries()),
+    DEAD_LETTER_TOPIC(
+        TopicProperties::deadLetterTopic,
+        options -> options.redelivery().deadLetterTopic().orElse(""));
 
     @SuppressWarnings("ImmutableEnumChecker") // The functions have no state.
     private final Function<TopicOptions, Object> value;
 
-    Setting(Function<TopicOptions, Object> value) {
+    @SuppressWarnings("ImmutableEnumChecker") // As above.
+    private final Function<TopicProperties, Object> stated;
+
+    Setting(Function<TopicProperties, Object> stated, Function<TopicOptions, Object> value) {
+      this.stated = stated;
       this.value = value;
+    }
+
+    static List<Setting> statedIn(TopicProperties given) {
+      return Stream.of(values()).filter(setting -> setting.stated.apply(given) != null).toList();
     }
 
     String lineOf(TopicOptions options) {
@@ -68,7 +78,7 @@ final class TopicSettingsReconciler {
           }
           Set<String> lines = known.get().lines().collect(Collectors.toSet());
           List<Setting> changed =
-              Arrays.stream(Setting.values())
+              topic.stated().stream()
                   .filter(setting -> !lines.contains(setting.lineOf(topic.options())))
                   .toList();
           return changed.isEmpty() ? CompletableFuture.allOf() : change(topic, changed);
@@ -120,7 +130,9 @@ final class TopicSettingsReconciler {
           retention,
           from.apply(Setting.OVERFLOW).overflow(),
           redelivery,
-          from.apply(Setting.MAX_MESSAGE_SIZE).maxMessageBytes(),
+          changed.contains(Setting.MAX_MESSAGE_SIZE)
+              ? topic.options().maxMessageBytes()
+              : (int) Math.min(existing.maxMessageBytes(), retention.maxBytes()),
           existing.dedupWindow(),
           existing.maxProducers());
     } catch (IllegalArgumentException e) {
@@ -138,8 +150,7 @@ final class TopicSettingsReconciler {
             known ->
                 Stream.concat(
                         known.orElse("").lines(),
-                        Arrays.stream(Setting.values())
-                            .map(setting -> setting.lineOf(topic.options())))
+                        topic.stated().stream().map(setting -> setting.lineOf(topic.options())))
                     .distinct()
                     .collect(Collectors.joining("\n")))
         .thenAccept(_ -> {});

@@ -4,6 +4,7 @@ import static io.quorate.core.Blocking.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TopicOptions;
@@ -54,13 +55,15 @@ class OutboxRecipeTest {
     }
 
     @Scheduled(fixedDelay = 200)
-    @Transactional
+    @Transactional(noRollbackFor = OperationException.class) // keeps the earlier deletions
     void relay() {
       database.query(
           "select * from outbox order by id limit 100 for update",
           row -> {
             Order order = new Order(row.getString("customer"), row.getLong("cents"));
-            await(orders.publish(order.customer(), order));
+            String id = row.getString("id");
+            await(
+                orders.publishWith(order, it -> it.withKey(order.customer()).withHeader("id", id)));
             database.update("delete from outbox where id = ?", row.getLong("id"));
           });
     }
@@ -109,16 +112,17 @@ class OutboxRecipeTest {
                 transaction.setRollbackOnly();
               });
           shop.place(new Order("ada", 2));
+          shop.place(new Order("long".repeat(20), 5));
 
           TopicOptions usual = await(bus.topics("orders")).getFirst().options();
-          await(bus.change("orders", usual.withMaxMessageBytes(1)));
+          await(bus.change("orders", usual.withMaxMessageBytes(100)));
           assertThatThrownBy(shop::relay).isInstanceOf(RefusedException.class);
           await(bus.change("orders", usual));
           shop.relay();
           shop.place(new Order("ada", 3));
           shop.relay();
 
-          assertThat(events.next(2)).containsExactly("ada 2", "ada 3");
+          assertThat(events.next(3)).containsExactly("ada 2", "long".repeat(20) + " 5", "ada 3");
         });
   }
 }

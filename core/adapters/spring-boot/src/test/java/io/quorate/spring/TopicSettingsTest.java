@@ -20,13 +20,13 @@ class TopicSettingsTest {
   @TempDir private Path directory;
 
   /** Runs the application, lets an operator change the topic, and returns its options. */
-  private TopicOptions run(String maxAge, UnaryOperator<TopicOptions> operator) {
+  private TopicOptions run(String setting, UnaryOperator<TopicOptions> operator) {
     AtomicReference<TopicOptions> found = new AtomicReference<>();
     GuardedTest.application()
         .withPropertyValues(
             "quorate.directory=" + directory,
             "quorate.topics.orders.max-messages=500",
-            "quorate.topics.orders.max-age=" + maxAge)
+            "quorate.topics.orders." + setting)
         .run(context -> {
           TopicListenerTest.started(context);
           MessageBus bus = context.getBean(MessageBus.class);
@@ -37,13 +37,16 @@ class TopicSettingsTest {
   }
 
   @Test
-  void a_new_value_takes_effect_and_older_or_unchanged_values_undo_nothing() {
-    run("10d", options -> options.withRetention(options.retention().withMaxMessages(9_000)));
+  void a_new_value_takes_effect_and_older_unchanged_or_missing_values_undo_nothing() {
+    run(
+        "max-age=10d",
+        options -> options.withRetention(options.retention().withMaxMessages(9_000)));
 
-    TopicOptions changed = run("30d", options -> options);
+    TopicOptions changed = run("max-age=30d", options -> options);
     assertThat(changed.retention().maxAge()).isEqualTo(Duration.ofDays(30));
     assertThat(changed.retention().maxMessages()).isEqualTo(9_000);
 
-    assertThat(run("10d", options -> options)).isEqualTo(changed);
+    assertThat(run("max-age=10d", options -> options)).isEqualTo(changed);
+    assertThat(run("kind=durable", options -> options)).isEqualTo(changed);
   }
 }

@@ -10,9 +10,14 @@ import java.util.Optional;
  * <p>Under the default limit of 5, a message for which the subscriber throws has 20 deliveries. Its
  * delays double up to 60 times the subscription's retry delay, so they outlast 14 minutes by
  * default. Under a limit of 1,000 or more, they double too. Under any other limit, each delay is
- * ten times the previous one, but no longer than the attempts need to last about 14 minutes
- * together, or than a minute if that is more. No delay grows beyond ten minutes, and a delay that
- * is passed to {@link Delivery#nack} never changes.
+ * ten times the previous one. No delay grows beyond ten minutes, and a delay that is passed to
+ * {@link Delivery#nack} never changes.
+ *
+ * <p>In a busy group, bad messages do not crowd out good ones: while retries after the third
+ * exception keep failing, seven new messages pass each of them. Under the default limit, each
+ * minute of that wait counts as one of the 20 deliveries, but at least five are made. With a longer
+ * retry delay, the longest delay takes the place of the minute. A message may also end after five
+ * deliveries if it outgrows a stated {@link Retention}. The bus on Kafka has neither rule.
  *
  * <p>The default dead-letter topic is created with its first letter, and stays when its source is
  * deleted.

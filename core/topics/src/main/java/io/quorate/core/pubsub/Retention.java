@@ -10,8 +10,10 @@ import java.util.Objects;
  * that has its default value, up to 1,000,000 messages and 256 MiB, unless the topic is compacted.
  *
  * <p>A message that is not settled yet, for example because it waits for a retry, keeps all later
- * ones stored. For its first 30 minutes, the settled ones among them do not count against the
- * limits. That does not apply to compacted topics, or on Kafka.
+ * ones stored. The settled ones among them may fill a partition to four times its limits. At three
+ * times a limit, a message that has failed five times becomes a dead letter at its next failure,
+ * unless that limit has its default value and the overflow is {@code REFUSE}. None of this applies
+ * to compacted topics, or on Kafka.
  *
  * <p>A read-only subscriber counts as the one subscriber that {@link Overflow#REFUSE} requires, but
  * holds no message back. Behind a bad message of a busy key, the {@link Gap} for dropped messages

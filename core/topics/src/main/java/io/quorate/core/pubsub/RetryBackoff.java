@@ -24,9 +24,6 @@ public final class RetryBackoff {
   private static final long MINUTE_NANOS = Duration.ofMinutes(1).toNanos();
   private static final int MAX_GROWTH = 60;
 
-  /** The time that the delays of a stated limit share, after their first three. */
-  private static final long SHARED_NANOS = Duration.ofMinutes(12).toNanos();
-
   private RetryBackoff() {}
 
   /** Returns whether exceptions have more attempts than {@code maxDeliveries}. */
@@ -41,13 +38,9 @@ public final class RetryBackoff {
 
   /** The delay after exception number {@code count}, from 1. */
   public static Duration delay(Redelivery redelivery, Duration first, int count) {
-    int limit = redelivery.maxDeliveries();
-    if (hasDefaultLimit(redelivery) || limit >= AMPLE_LIMIT) {
-      return grown(first, count, 2, longestNanos(first));
-    }
-    // Few deliveries need long delays to outlast an outage. More would only hold the key longer.
-    long share = Math.max(SHARED_NANOS / Math.max(1, limit - 4), MINUTE_NANOS);
-    return grown(first, count, 10, Math.clamp(share, longestNanos(first), MAX_NANOS));
+    return hasDefaultLimit(redelivery) || redelivery.maxDeliveries() >= AMPLE_LIMIT
+        ? grown(first, count, 2, longestNanos(first))
+        : tenfold(first, count);
   }
 
   /** The deliveries that a message has missed by waiting for a busy group. */
@@ -62,7 +55,7 @@ public final class RetryBackoff {
     return Math.min(MAX_GROWTH * first.toNanos(), MAX_NANOS);
   }
 
-  /** The delay at a broker of 0.4.0, after {@code attempt}, from 1. */
+  /** The delay for few attempts, and at a broker of 0.4.0, after {@code attempt}, from 1. */
   public static Duration tenfold(Duration first, int attempt) {
     return grown(first, attempt, 10, MAX_NANOS);
   }

@@ -117,7 +117,7 @@ class BusMutantTest {
         bug(
             "a poison message comes for ever",
             "broker.FailedMessageHandler",
-            "if (attemptsLeft(message) <= 0 || message.failures + missed >= mostDeliveries()) {",
+            "if (isSpent || isInTheWay(message)) {",
             "if (false) {",
             "p31_a_poison_message_becomes_a_dead_letter_with_its_reason_and_does_not_block"),
         bug(

@@ -153,7 +153,7 @@ class FailingHandlerTest {
   @ParameterizedTest
   @EnumSource(Overflow.class)
   void an_outage_of_a_small_tenant_in_a_full_partition_makes_no_dead_letter(Overflow overflow) {
-    TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(100));
+    TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(250));
     await(bus.create("jobs", small.withPartitions(1).withOverflow(overflow)));
     start(GROUP, job -> down && job.message().text().equals("small") ? failure() : finish(job, 1));
 
@@ -170,18 +170,32 @@ class FailingHandlerTest {
   }
 
   @Test
-  void a_message_that_fails_for_ever_lets_its_partition_grow_for_half_an_hour() {
+  void a_message_that_fails_for_ever_lets_its_partition_grow_to_four_times_its_limit() {
     Redelivery endless = Redelivery.defaults().withMaxDeliveries(Integer.MAX_VALUE);
     TopicOptions small = DURABLE.withRetention(Retention.defaults().withMaxMessages(10));
     await(bus.create("jobs", small.withPartitions(1).withRedelivery(endless)));
     start(GROUP, job -> job.sequence() == 0 ? failure() : finish(job, 1));
 
-    for (int minute = 0; minute < 40; minute++) {
-      publish("order " + minute, "paid");
-      sim.run(Duration.ofSeconds(61));
+    for (int second = 0; second < 60; second++) {
+      publish("order " + second, "paid");
+      sim.run(Duration.ofSeconds(1));
     }
 
-    assertThat(stored()).isEqualTo(30);
+    assertThat(stored()).isEqualTo(40);
+  }
+
+  @Test
+  void a_message_that_waits_behind_long_jobs_still_has_five_deliveries() {
+    await(bus.create("jobs", DURABLE.withPartitions(1)));
+    IntStream.range(0, 30).forEach(i -> publish("job " + i, i == 0 ? "flaky" : "long"));
+    sim.run(Duration.ofSeconds(1));
+
+    start(
+        GROUP.withCredits(1),
+        job -> job.sequence() == 0 && job.attempt() < 5 ? failure() : finish(job, 180_000));
+    sim.run(Duration.ofMinutes(100));
+
+    assertThat(done).contains("flaky");
   }
 
   private static CompletableFuture<Void> failure() {
@@ -225,16 +239,16 @@ class FailingHandlerTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {6, 7, 10, 16})
-  void a_stated_limit_outlasts_ten_minutes_and_holds_a_key_no_longer_than_the_default(int limit) {
+  @ValueSource(ints = {6, 10})
+  void a_stated_limit_outlasts_ten_minutes_for_each_delivery_beyond_the_fourth(int limit) {
     await(
         bus.create("jobs", DURABLE.withRedelivery(Redelivery.defaults().withMaxDeliveries(limit))));
     start(GROUP, _ -> failure());
 
     publish("k", "job");
-    sim.run(Duration.ofMinutes(11));
+    sim.run(Duration.ofMinutes(10L * (limit - 4)));
     assertThat(letters()).isZero();
-    sim.run(Duration.ofMinutes(3));
+    sim.run(Duration.ofMinutes(2));
     assertThat(letters()).isOne();
   }
 

@@ -15,7 +15,6 @@ import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.broker.protocol.Outcome;
 import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
 import io.quorate.core.pubsub.broker.protocol.Refusal;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -32,8 +31,8 @@ final class BrokerTopic {
 
   private static final long BACKLOG_BYTES = 256L << 20;
 
-  /** The time for which an unsettled message may keep settled ones stored beyond the limits. */
-  private static final long GRACE_MILLIS = Duration.ofMinutes(30).toMillis();
+  /** A partition holds up to this multiple of its limits while most of its messages are settled. */
+  private static final int STRETCH = 4;
 
   private static final Retention DEFAULTS = Retention.defaults();
 
@@ -502,12 +501,9 @@ final class BrokerTopic {
     return !lagging.isEmpty() && lagging.stream().allMatch(cursor -> leavesRoom(cursor, message));
   }
 
-  /** The cursors that need the oldest message; none once its grace is over. */
+  /** The cursors that need the oldest message; none if the log cannot stretch. */
   private Stream<Cursor> laggingCursors(PartitionLog log, int index) {
-    if (!turn.hasRetryLevel
-        || options.kind() == TopicKind.MEMORY
-        || log.isCompacted()
-        || turn.nowMillis - log.oldestMillis() >= GRACE_MILLIS) {
+    if (!turn.hasRetryLevel || options.kind() == TopicKind.MEMORY || log.isCompacted()) {
       return Stream.empty();
     }
     return groups.values().stream()
@@ -521,7 +517,19 @@ final class BrokerTopic {
     PartitionLog log = cursor.log;
     long count = cursor.mostUnsettled();
     return count < Math.min(log.count(), mostMessages())
+        && log.count() / STRETCH < mostMessages()
+        && Math.ceilDiv(log.bytes() + message.sizeBytes(), STRETCH) <= mostBytes()
         && count * Math.ceilDiv(log.bytes(), log.count()) + message.sizeBytes() <= mostBytes();
+  }
+
+  /**
+   * Returns whether {@code log} will soon have stretched a stated limit as far as it can. The
+   * default limits refuse publishers instead, so that no outage makes a dead letter.
+   */
+  boolean isNearlyStretched(PartitionLog log) {
+    Retention limits = options.retention();
+    return (mostMessages() == limits.maxMessages() && log.count() / (STRETCH - 1) >= mostMessages())
+        || (mostBytes() == limits.maxBytes() && log.bytes() / (STRETCH - 1) >= mostBytes());
   }
 
   private int mostMessages() {

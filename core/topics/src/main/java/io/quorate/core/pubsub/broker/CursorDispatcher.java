@@ -18,6 +18,7 @@ final class CursorDispatcher {
 
   /** Hands out messages until there are none, or no credits. */
   void pump() {
+    cursor.failures.hurryOldest();
     if (cursor.owner != null) {
       cursor.backlogs.release();
     }

@@ -5,6 +5,7 @@ import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Redelivery;
 import io.quorate.core.pubsub.RetryBackoff;
+import io.quorate.core.pubsub.broker.UnsettledMessage.State;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -41,14 +42,40 @@ final class FailedMessageHandler {
     } else if (message.retryDelayMillis >= 0) {
       Duration first = Duration.ofMillis(message.retryDelayMillis);
       delayMillis = RetryBackoff.delay(redelivery, first, ++message.exceptions).toMillis();
-      missed = RetryBackoff.missedDeliveries(redelivery, first, message.waitedMillis);
+      if (message.failures >= redelivery.maxDeliveries()) {
+        missed = RetryBackoff.missedDeliveries(redelivery, first, message.waitedMillis);
+      }
       cursor.lateRetries.noteResult(message, true);
     }
-    if (attemptsLeft(message) <= 0 || message.failures + missed >= mostDeliveries()) {
+    boolean isSpent = attemptsLeft(message) <= 0 || message.failures + missed >= mostDeliveries();
+    if (isSpent || isInTheWay(message)) {
       giveUp(message, reason);
     } else {
       cursor.putBack(message, delayMillis);
     }
+  }
+
+  /** Ends the delay of the oldest message if its next attempt is to be its last. */
+  void hurryOldest() {
+    if (turn.hasRetryLevel && cursor.topic.isNearlyStretched(cursor.log)) {
+      UnsettledMessage oldest = cursor.find(cursor.floor());
+      if (oldest != null && oldest.state == State.DELAYED && isInTheWay(oldest)) {
+        cursor.move(oldest, State.READY, Timed.NEVER);
+      }
+    }
+  }
+
+  /**
+   * Returns whether {@code message} loses its deliveries beyond the topic's limit, because it keeps
+   * so many settled messages stored that the partition would soon drop it, or refuse publishers.
+   */
+  private boolean isInTheWay(UnsettledMessage message) {
+    PartitionLog log = cursor.log;
+    return message.failures >= cursor.topic.options.redelivery().maxDeliveries()
+        && message.failures < mostDeliveries()
+        && cursor.topic.isNearlyStretched(log)
+        && message.sequence - log.start() < log.count() / 4
+        && cursor.mostUnsettled() < log.count() / 2;
   }
 
   private int mostDeliveries() {
