@@ -6,6 +6,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.StringWriter;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
 import java.net.URI;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -86,7 +88,12 @@ final class Snippet {
   boolean isWhole() {
     // A record without a body may be local to the statements that follow it.
     String text = block.text().replaceAll("(?m)^record .*\\{}$", "");
-    return text.matches("(?s).*(^|\n)(public |final )*(class|record|interface) .*");
+    return isCompact()
+        || text.matches("(?s).*(^|\n)(public |final )*(class|record|interface) .*");
+  }
+
+  private boolean isCompact() {
+    return block.text().lines().anyMatch(line -> line.startsWith("void main("));
   }
 
   /** The test that runs this snippet instead of {@link #run}. */
@@ -96,7 +103,7 @@ final class Snippet {
 
   /** The name of the class that a whole snippet declares, or that is made of another one. */
   String className() {
-    return isWhole()
+    return isWhole() && !isCompact()
         ? block.text().replaceFirst("(?s).*?(class|record|interface) (\\w+).*", "$2")
         : "Snippet" + block.line();
   }
@@ -193,7 +200,14 @@ final class Snippet {
     URL[] urls = {directory.toUri().toURL()};
     try (URLClassLoader loader = new URLClassLoader(urls, Snippet.class.getClassLoader())) {
       Class<?> type = loader.loadClass(className());
-      if (isWhole()) {
+      if (isCompact()) {
+        Constructor<?> constructor = type.getDeclaredConstructor();
+        Method main = type.getDeclaredMethod("main");
+        constructor.setAccessible(true);
+        main.setAccessible(true);
+        main.invoke(constructor.newInstance());
+        return;
+      } else if (isWhole()) {
         type.getMethod("main", String[].class).invoke(null, (Object) new String[0]);
         return;
       }
