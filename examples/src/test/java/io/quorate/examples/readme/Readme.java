@@ -34,6 +34,33 @@ record Readme(String path, List<String> lines) {
     String where() {
       return readme.path() + ":" + line;
     }
+
+    /**
+     * The folder of the module whose packages and tests this block uses. A line {@code <!-- module:
+     * FOLDER -->} names it for the blocks after it. The default is the top-level folder that
+     * contains the page, which is empty for the first README.
+     */
+    String folder() {
+      String top = readme.path().substring(0, Math.max(0, readme.path().indexOf('/')));
+      return readme.lines().stream()
+          .limit(line)
+          .map(MODULE::matcher)
+          .filter(Matcher::matches)
+          .map(named -> named.group(1))
+          .reduce(top, (earlier, later) -> later);
+    }
+
+    /** The top-level module that contains {@link #folder}. */
+    String module() {
+      return folder().replaceFirst("/.*", "");
+    }
+
+    /** Returns whether it needs what only its own module's tests have on the class path. */
+    boolean isOfAdapter() {
+      return folder().contains("/adapters/")
+          || folder().endsWith("/testkit")
+          || readme.path().endsWith("guard-recipes.md");
+    }
   }
 
   /** A command line, its continuations joined. */
@@ -57,15 +84,6 @@ record Readme(String path, List<String> lines) {
     }
   }
 
-  /**
-   * Returns whether its snippets need what only their own module's tests have on the class path.
-   */
-  boolean isOfAdapter() {
-    return folder().contains("/adapters/")
-        || folder().endsWith("/testkit")
-        || path.endsWith("guard-recipes.md");
-  }
-
   static Readme read(Path path) {
     try {
       return new Readme(ROOT.relativize(path).toString(), Files.readAllLines(path));
@@ -80,21 +98,6 @@ record Readme(String path, List<String> lines) {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  /**
-   * The folder of the module whose packages and tests the Java blocks use. A page names it in its
-   * first line, as {@code <!-- module: FOLDER -->}. The default is the top-level folder that
-   * contains the page, which is empty for the first README.
-   */
-  String folder() {
-    Matcher named = MODULE.matcher(lines.isEmpty() ? "" : lines.get(0));
-    return named.matches() ? named.group(1) : path.substring(0, Math.max(0, path.indexOf('/')));
-  }
-
-  /** The top-level module that contains {@link #folder}. */
-  String module() {
-    return folder().replaceFirst("/.*", "");
   }
 
   List<Block> blocks() {
@@ -134,7 +137,8 @@ record Readme(String path, List<String> lines) {
 
   private String markAbove(int line) {
     int above = line - 1;
-    while (above > 0 && lines.get(above).isBlank()) {
+    while (above >= 0
+        && (lines.get(above).isBlank() || MODULE.matcher(lines.get(above)).matches())) {
       above--;
     }
     String text = above < 0 ? "" : lines.get(above).strip();

@@ -67,7 +67,7 @@ class ReadmeSnippetsTest {
   @TestFactory
   Stream<DynamicTest> every_snippet_for_an_adapter_stands_in_a_test_of_it() {
     return allJavaBlocks()
-        .filter(block -> block.readme().isOfAdapter())
+        .filter(Block::isOfAdapter)
         .map(
             block ->
                 DynamicTest.dynamicTest(
@@ -76,8 +76,9 @@ class ReadmeSnippetsTest {
 
   @Test
   void a_snippet_that_stands_in_no_test_is_noticed() throws IOException {
-    Block block = allJavaBlocks().filter(is -> is.readme().isOfAdapter()).findFirst().orElseThrow();
-    Block wrong = new Block(block.readme(), 1, "java", "", block.text() + "noSuchCall();\n");
+    Block block = allJavaBlocks().filter(Block::isOfAdapter).findFirst().orElseThrow();
+    Block wrong =
+        new Block(block.readme(), block.line(), "java", "", block.text() + "noSuchCall();\n");
 
     assertThat(SampleTests.of(wrong)).isEmpty();
   }
@@ -106,6 +107,28 @@ class ReadmeSnippetsTest {
   }
 
   @Test
+  void a_module_holds_for_the_blocks_after_it() {
+    String text =
+        """
+        ```java
+        ```
+        <!-- module: core/adapters/micrometer -->
+        ```java
+        ```
+        <!-- prints -->
+        <!-- module: resilience -->
+        ```java
+        ```
+        """;
+    List<Block> blocks = new Readme("examples/page.md", text.lines().toList()).blocks();
+
+    assertThat(blocks)
+        .map(Block::folder)
+        .containsExactly("examples", "core/adapters/micrometer", "resilience");
+    assertThat(blocks).map(Block::mark).containsExactly("", "", "prints");
+  }
+
+  @Test
   void a_mark_that_nobody_understands_is_noticed() {
     Block block = new Block(javaBlocks().get(0).readme(), 1, "java", "settling: Echo", "");
 
@@ -113,7 +136,7 @@ class ReadmeSnippetsTest {
   }
 
   private static List<Block> javaBlocks() {
-    return allJavaBlocks().filter(block -> !block.readme().isOfAdapter()).toList();
+    return allJavaBlocks().filter(block -> !block.isOfAdapter()).toList();
   }
 
   private static Stream<Block> allJavaBlocks() {

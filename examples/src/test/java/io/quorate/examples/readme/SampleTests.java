@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Finds the tests that use a sample, in the sources of its page's module. */
+/** Finds the tests that use a sample, in the sources of its module. */
 final class SampleTests {
   /** A test may start a process, whose class then uses the sample's class. */
   private static final int MAX_HOPS = 2;
@@ -22,7 +22,7 @@ final class SampleTests {
 
   /** The tests that contain the sample, read its class from the page, or use a class with it. */
   static List<String> of(Readme.Block sample) throws IOException {
-    List<Source> sources = sources(Readme.ROOT.resolve(sample.readme().folder()));
+    List<Source> sources = sources(Readme.ROOT.resolve(sample.folder()));
     String wanted = sample.text().replaceAll("\\s", "");
     String page = '"' + sample.readme().path() + '"';
     String type = new Snippet(sample).className();

@@ -27,7 +27,7 @@ import javax.tools.ToolProvider;
 
 /**
  * A Java block of a README, made into a class. What it may use without saying so: the packages of
- * the README's module, of core and of {@code Cluster}, and what the setting that is named above it
+ * the block's module, of core and of {@code Cluster}, and what the setting that is named above it
  * declares. The mark above it is {@code setting: NAME}, or {@code run by: TEST} for a class that
  * another test runs, or {@code prints} for a program whose output the page states.
  */
@@ -130,16 +130,15 @@ final class Snippet {
 
   private void imports(StringBuilder source) {
     JDK.forEach(name -> source.append("import ").append(name).append(".*;\n"));
-    if (!block.readme().module().equals("partitioning")
-        && !block.readme().module().equals("resilience")) {
+    if (!block.module().equals("partitioning") && !block.module().equals("resilience")) {
       CORE.forEach(name -> source.append("import io.quorate.core").append(name).append(".*;\n"));
       source.append("import io.quorate.consensus.cluster.*;\n");
       source.append("import static io.quorate.core.Blocking.await;\n");
     }
-    if (block.readme().folder().equals("replication/models")) {
+    if (block.folder().equals("replication/models")) {
       source.append("import io.quorate.models.*;\nimport io.quorate.resilience.Deadline;\n");
     }
-    String module = block.readme().module();
+    String module = block.module();
     for (String name : MODULES.getOrDefault(module, List.of())) {
       source.append("import io.quorate.").append(module).append(name).append(".*;\n");
     }
