@@ -34,6 +34,7 @@ import javax.tools.ToolProvider;
 final class Snippet {
   private static final Pattern MARK =
       Pattern.compile("(setting: (\\w+))?|run by: (\\w+Test)|prints");
+  private static final Pattern FILE_NAME = Pattern.compile("// (\\w+)\\.java\n");
   private static final List<String> JDK =
       List.of("java.io", "java.net", "java.nio.file", "java.time", "java.util",
           "java.util.concurrent", "java.util.function");
@@ -101,8 +102,15 @@ final class Snippet {
     return Optional.ofNullable(mark.group(3));
   }
 
-  /** The name of the class that a whole snippet declares, or that is made of another one. */
+  /**
+   * The name of the class that a whole snippet declares, or that is made of another one. A compact
+   * source file may name itself in its first line, as {@code // Hello.java}.
+   */
   String className() {
+    Matcher file = FILE_NAME.matcher(block.text());
+    if (file.lookingAt()) {
+      return file.group(1);
+    }
     return isWhole() && !isCompact()
         ? block.text().replaceFirst("(?s).*?(class|record|interface) (\\w+).*", "$2")
         : "Snippet" + block.line();
