@@ -44,6 +44,9 @@ import kotlin.internal.LowPriorityInOverloadResolution;
  * instead of the closed result. A failure that an inner guard has retried is not retried again,
  * even as the cause of another exception.
  *
+ * <p>A guard cannot know the owner of a result, so it closes even a shared one that no caller
+ * receives. Return a shared resource inside another object.
+ *
  * <p>Listeners, fallbacks and continuations do not delay the timeouts of other calls. One caller's
  * timeout does not cancel a result that other callers wait for. An interrupt from outside stays
  * set.

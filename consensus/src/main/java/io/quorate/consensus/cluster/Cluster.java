@@ -71,6 +71,9 @@ import org.slf4j.LoggerFactory;
  * <p>Nodes may start in any order. A new cluster begins once all initial members run, and then
  * draws an id; nodes and directories of other clusters are refused. Other nodes wait until they are
  * {@linkplain NodeList#add added}. All nodes should open the same components. Thread-safe.
+ *
+ * <p>Before they begin a new cluster, the initial members listen for an existing one for 3.5 s, or
+ * 1 s on loopback, so that nodes with wiped disks do not cause a split brain.
  */
 public final class Cluster implements ClusterNode, Lifecycle {
   static final String LOOP = "cluster";
@@ -574,6 +577,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * the application's {@linkplain Environment#onClose hooks}, and lets jobs and deliveries finish.
    * It then closes its stores, and hands over leadership. A lock that is still held expires. May be
    * called twice.
+   *
+   * <p>Blocks until the node has released its port and its directory, unless it is called on an
+   * event loop or another thread is already closing the node.
    */
   @Override
   public void close() {

@@ -34,7 +34,7 @@ import java.util.stream.Stream;
  * @param initialMembers the nodes with which the cluster begins; the same on all nodes, for ever
  * @param removalAfter the time after which an unreachable node is removed, so that its shards and
  *     keys are rebuilt on other nodes; three nodes always stay, and so does a zone that is
- *     unreachable as a whole. Empty to remove no node
+ *     unreachable as a whole, since it may still accept local writes. Empty to remove no node
  * @param stores the settings of this node's strong and sharded stores
  * @param addresses the addresses of the initial members in the order of their names, which always
  *     belong to the node's peers

@@ -392,7 +392,13 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
   }
 
-  /** As {@link ConsistentStore#delete(Object)}. */
+  /**
+   * As {@link ConsistentStore#delete(Object)}.
+   *
+   * <p>This call and {@code putIfAbsent} delay the thread's later writes of other kinds to the key,
+   * which could otherwise change their condition. A delayed write is refused after a minute, or
+   * after 5 s without progress, so limit the open calls for each key.
+   */
   public CompletableFuture<Optional<Long>> delete(K key) {
     return write(key, ShardWrite.DELETION, KeyExpectation.PRESENT);
   }

@@ -413,7 +413,13 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     }
   }
 
-  /** Deletes the key; returns the version of the deletion, or empty if the key has no value. */
+  /**
+   * Deletes the key; returns the version of the deletion, or empty if the key has no value.
+   *
+   * <p>A leader with a full disk accepts deletions out of turn. If it dies before it has answered a
+   * put and a later deletion of the same key, the put may take effect last. To rule that out, wait
+   * for the put before you delete its key.
+   */
   public CompletableFuture<Optional<Long>> delete(K key) {
     return submit(
         single(List.of(), new StoreMutation(encode(key), null, 0)),

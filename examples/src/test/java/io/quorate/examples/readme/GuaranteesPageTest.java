@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks that each guarantee of the manual names a test that exists. */
 class GuaranteesPageTest {
+  private static final String PAGE = "examples/manual/understand/guarantee-tests.md";
   private static final String HEADER = "| guarantee | test |";
   private static final Pattern ROW = Pattern.compile(".* \\| `(\\w+Test)\\.(\\w+)` \\|");
 
@@ -47,7 +48,7 @@ class GuaranteesPageTest {
   private static List<String> guarantees() {
     List<String> rows = new ArrayList<>();
     boolean inside = false;
-    for (String line : Readme.read(Readme.ROOT.resolve("examples/manual/guarantees.md")).lines()) {
+    for (String line : Readme.read(Readme.ROOT.resolve(PAGE)).lines()) {
       if (inside && line.startsWith("|") && !line.startsWith("| ---")) {
         rows.add(line);
       }

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs the server of the guide as a process. */
 @Tag("campaign")
 class ServerTest {
+  private static final String PAGE = "examples/manual/build/without-a-cluster.md";
   private static final int ENDED_BY_SIGTERM = 128 + 15;
 
   @TempDir private Path directory;
@@ -19,7 +20,7 @@ class ServerTest {
   @Test
   void the_server_runs_until_a_signal_and_can_still_write_while_it_stops() throws Exception {
     Block block =
-        Readme.read(Readme.ROOT.resolve("examples/manual/start/service.md")).blocks().stream()
+        Readme.read(Readme.ROOT.resolve(PAGE)).blocks().stream()
             .filter(each -> each.text().contains("class Server"))
             .findFirst()
             .orElseThrow();

@@ -33,6 +33,9 @@ import java.util.List;
  * table of the model, so it counts only if it has no finite number. The search follows no other
  * field, and skips those that are {@code transient} or that their module hides.
  *
+ * <p>A field of a list's items counts only if it has no finite number in any item. Native memory is
+ * not searched. To cover other answers, use records, or pass a check of answers to the registry.
+ *
  * <p>If the registry's check rejects a tensor whose NaN stems from NaN in the input, that is the
  * caller's error.
  *

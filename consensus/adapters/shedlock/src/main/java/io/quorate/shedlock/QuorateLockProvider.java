@@ -22,6 +22,9 @@ import net.javacrumbs.shedlock.support.LockException;
  * <p>A lock is an entry that expires after {@code lockAtMostFor}. The cluster measures this time,
  * so the clocks of the nodes may differ. Calls wait for the cluster, and throw a {@link
  * LockException} if it does not answer. Thread-safe.
+ *
+ * <p>ShedLock's locks have no fencing token, so a task that outlasts {@code lockAtMostFor} may run
+ * twice at once. A daily job or a lock of the cluster is renewed while its work runs.
  */
 public final class QuorateLockProvider implements ExtensibleLockProvider {
   private static final Duration SHORTEST = Duration.ofMillis(1);

@@ -17,6 +17,9 @@ import java.lang.annotation.Target;
  * <p>Deliveries begin when the node is ready. At shutdown, they finish before other beans stop. All
  * texts may contain placeholders such as {@code ${orders.threads}}.
  *
+ * <p>A listener is not found if its bean is lazy and is declared by an interface, because its class
+ * is unknown until Spring creates the bean. Declare such a bean by its class.
+ *
  * @since 0.4.0
  */
 @Documented

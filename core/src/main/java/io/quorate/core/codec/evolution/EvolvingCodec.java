@@ -6,6 +6,8 @@ import io.quorate.core.codec.Codec;
  * A codec that can read values with fields that its type does not have.
  *
  * <p>To detect a changed key type, a store examines a sample of its keys, and follows the majority.
+ * The check can miss a change on a new disk, in a nearly empty store, or while shards are down, so
+ * never change a key type.
  */
 public interface EvolvingCodec<T> extends Codec<T> {
   /** The codec with which a component stores values of {@code codec}'s type; never keys. */

@@ -169,6 +169,9 @@ public final class TorchModel<B> implements AutoCloseable {
    * As {@link #weights(TrainingModel, List)}, with the script in the metadata. {@link
    * #open(Weights)} then serves that network, even in a later build whose own network has changed.
    *
+   * <p>Plain weights from Python or from release 0.3.0 do not describe their network, so they run
+   * in any network with the same tensors. Export them again with {@code weights} or this method.
+   *
    * @throws IllegalStateException unless this model was {@linkplain #load loaded} from a script
    * @throws IllegalArgumentException if the script's code and constants exceed 64 MiB
    * @since 0.2.0

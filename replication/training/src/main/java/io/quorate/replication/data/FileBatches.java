@@ -26,6 +26,10 @@ import org.slf4j.LoggerFactory;
  * <p>An epoch puts the files into a random order, and reads the sequence of all examples at
  * {@linkplain FileBatchOptions#interleave many places} at once. Each shard mixes its places in
  * shuffled windows. A limited number of windows is in memory; the next one is read ahead.
+ *
+ * <p>An order in the table that the sample misses is not mixed, and neither is a large sorted
+ * {@code .gz} file, because gzip cannot seek. Set {@link FileBatchOptions#withInterleave}, unpack
+ * the files, or shuffle the table when you write it.
  */
 public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(FileBatches.class);
