@@ -11,6 +11,9 @@ import java.util.Collection;
  * return a change also moves some keys, about half a percent, between members that it does not
  * concern. Weights slow a member's turns down. Further owners are those of the next entries.
  *
+ * <p>With the default table, the load is even within about 1 %, and a change moves about 0.5 % of
+ * the keys needlessly.
+ *
  * @see <a href="https://research.google/pubs/pub44824/">Eisenbud et al., Maglev, section 3.4</a>
  */
 public final class MaglevPartitioner<N> extends CellPlacement<N> {

@@ -25,6 +25,9 @@ import java.util.function.Function;
  * <p>When a node leaves, Maglev and modulo hashing may replace several owners of a key. Jump,
  * rendezvous and modulo hashing allocate memory and need O(members) time if a key has several
  * owners.
+ *
+ * <p>A partitioner has at most 65,535 members. If keys have several owners, a change may move more
+ * keys than the minimum, and a node that is listed under two ids is refused.
  */
 public interface Partitioner<N> {
   /** The first owner of the keys with this hash. */

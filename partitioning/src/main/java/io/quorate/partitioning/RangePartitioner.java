@@ -17,6 +17,8 @@ import java.util.function.Supplier;
  * change yields a new one, with what must move. A lookup is a binary search; a change costs
  * O(ranges). Keys handed in are copied, keys handed out are copies.
  *
+ * <p>Ranges cannot split the load of a single hot key; use {@link BoundedLoad} or more copies.
+ *
  * @param <K> the keys: {@code byte[]} or {@code Long}
  */
 public abstract sealed class RangePartitioner<K, N>

@@ -58,7 +58,7 @@ class ReadmeTest {
     Partitioner<String> copy = Partitioner.decode(bytes, id -> id);
     boolean same = copy.fingerprint() == live.current().fingerprint();
 
-    BoundedLoad<String> load = new BoundedLoad<>(live.current(), 1.25);
+    BoundedLoad<String> load = new BoundedLoad<>(placement, 1.25);
     try (Lease<String> lease = load.acquire("user_123")) {
       send(lease.node());
     }
@@ -83,7 +83,7 @@ class ReadmeTest {
 
   @Test
   void the_readme_shows_these_examples() throws Exception {
-    String readme = Files.readString(Path.of("../examples/manual/build/partitioning.md"));
+    String readme = Files.readString(Path.of("../examples/manual/build/hash-ring.md"));
     List<String> source = Files.readAllLines(
         Path.of("src/test/java/io/quorate/partitioning/ReadmeTest.java"));
     int shown = 0;

@@ -16,7 +16,7 @@ class RingSpecificationTest {
 
   @BeforeAll
   static void read() throws Exception {
-    lines = Files.readAllLines(Path.of("../examples/manual/build/hash-ring.md"));
+    lines = Files.readAllLines(Path.of("../examples/manual/reference/placement.md"));
   }
 
   /** The cells of the table under this header, without their back quotes. */

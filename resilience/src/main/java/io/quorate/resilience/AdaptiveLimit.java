@@ -30,6 +30,9 @@ import java.util.concurrent.atomic.LongAdder;
  * </ul>
  *
  * <p>After Vegas (Brakmo and Peterson, 1995), Netflix's Gradient2, and BBR's ProbeRTT.
+ *
+ * <p>After a sudden slowdown, the limit refuses calls for about eight latencies, to test whether
+ * load is the cause.
  */
 public final class AdaptiveLimit implements Limiter, Measured {
   /**

@@ -50,6 +50,9 @@ import kotlin.internal.LowPriorityInOverloadResolution;
  * <p>Listeners, fallbacks and continuations do not delay the timeouts of other calls. One caller's
  * timeout does not cancel a result that other callers wait for. An interrupt from outside stays
  * set.
+ *
+ * <p>A breaker counts a retried call once, by its last attempt. The permit of a limit is held until
+ * the work has ended, even after a timeout or a cancellation. Timers run on shared daemon threads.
  */
 public final class Guard implements Measured {
   /** Work without a target. */

@@ -11,6 +11,10 @@ import java.util.concurrent.CompletableFuture;
  * #TIMED_OUT} for a timeout, and otherwise {@link #FAILED}. {@link Outcome#IGNORED} becomes {@link
  * #REFUSED} for a {@link RejectedException}, {@link #CANCELLED} for a cancellation or a timeout,
  * and otherwise {@link #INVALID}.
+ *
+ * <p>Breakers count only answers, failures and timeouts. By default, guards retry failures and
+ * timeouts, and a refusal only if it came from the replica of a balancer. Balancers, canaries and
+ * deployments count refusals against the replica or version too.
  */
 public enum Verdict {
   /** The target answered as it should. */

@@ -221,6 +221,9 @@ public final class Coordination implements Lifecycle {
    * until it has been closed once for each call. An open limit writes to the group at least twice a
    * minute even while it is idle, so limits suit providers or tenants, not single users.
    *
+   * <p>The name follows the rules for the names of locks. Between regions, a reservation must last
+   * for four round trips, so prefer a period of a minute there.
+   *
    * @param permits a process names the number of its latest call that has not been closed. If
    *     running processes name different numbers, the number that was named last applies to all
    * @param period 100 ms to a year; at 100 ms, about a sixth of the permits remains unused. Limits

@@ -1,6 +1,16 @@
 package io.quorate.life;
 
-/** The promises that a simulated life checks. */
+/**
+ * The promises that a simulated life checks.
+ *
+ * <p>{@link #HONESTY}, {@link #PROGRESS} and {@link #REST} are checked for every service, and its
+ * invariant reports as {@link #DATA}. The other promises of {@link #DATA}, {@link #ORDER} and
+ * {@link #WORK} need an {@link Application} that records its requests.
+ *
+ * <p>{@link #ORDER} includes that a watch misses no write after its call, and {@link #WORK} holds
+ * even across a restore. {@link #AVAILABILITY} exempts bursts and up to two failures, and requires
+ * that a node with a hung disk answers or loses its traffic.
+ */
 public enum Check {
   /**
    * Each acknowledged write is there, unless its disks were destroyed or a command named the loss.

@@ -24,6 +24,20 @@ import java.util.random.RandomGenerator;
  *
  * <p>The operator opens closed stores only when a command asks for that.
  *
+ * <p>A seed gives the same life as long as the service and the library stay the same. Its cluster
+ * has one to seven members, with or without zones and long links. Some clusters grow from one node.
+ * Some lose a disk after all other nodes have stopped in order, and must recover without the loss
+ * of a write.
+ *
+ * <p>A node gets no requests after three consecutive failed probes of {@code /ready}, which are 2 s
+ * apart. If {@code ready()} fails, the service restarts. The operator acts on the answers of
+ * {@code can-stop}, {@code /ready}, {@code remove} and {@code doctor}, so data that is lost after
+ * their approval fails the life.
+ *
+ * <p>A wait for a future of the library fails the life with the line of the call, even if the
+ * exception is caught. After 5 s of any other wait, {@link #run} throws with the stack. A life also
+ * fails if a callback throws in 20 calls and never returns, or if another thread calls the library.
+ *
  * @param <S> the service in one process
  */
 public final class ClusterLife<S> {

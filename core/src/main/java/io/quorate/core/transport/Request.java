@@ -13,7 +13,13 @@ public interface Request {
   /** The receiver's own; it may keep it. */
   byte[] payload();
 
-  /** Time left until the caller gives up, by this node's monotonic clock; not negative. */
+  /**
+   * Time left until the caller gives up, by this node's monotonic clock; not negative.
+   *
+   * <p>A handler that queues its work should refuse a request if this is less than the work and a
+   * round trip take. Checking only for cancellation is not enough: under overload, the oldest
+   * request would expire during each computation.
+   */
   long remainingNanos();
 
   /** Returns whether the caller has given up: cancelled, timed out or disconnected. */

@@ -45,6 +45,16 @@ import java.util.function.LongSupplier;
  * the replica's keys return to it meanwhile. Replicas that return from a common outage get their
  * full share at once.
  *
+ * <p>The initial replicas count as healthy until their first check ends. A first check that returns
+ * false or throws decides at once. Only timeouts must repeat, since the first calls of a new
+ * process are often slow.
+ *
+ * <p>If the guard retries idempotent calls, the recovery of an ejected replica is noticed within
+ * seconds. If most replicas are overloaded, all healthy ones are used, since ejections would only
+ * move the load. Zones are ignored in panic mode, which logs a warning, and while more replicas
+ * fail than may be ejected. Health checks, resolvers and the steps of a deployment may block or
+ * fail without delaying calls.
+ *
  * @param <T> a target
  */
 public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {

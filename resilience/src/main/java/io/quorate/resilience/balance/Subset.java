@@ -17,6 +17,8 @@ import java.util.stream.IntStream;
  * not matter. Targets that are equal by identity, such as client objects, stay in the given order,
  * which must then be the same for all clients.
  *
+ * <p>All clients must agree on {@code clientCount}.
+ *
  * @param clientIndex which of the clients this is, in {@code [0, clientCount)}
  * @param clientCount how many clients there are
  * @param minReplicas replicas' worth of load to spread over, at least; 1 or more

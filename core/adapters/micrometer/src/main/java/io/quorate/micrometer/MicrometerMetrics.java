@@ -23,6 +23,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Names follow the Micrometer convention, {@code raft.commit.index}; a Prometheus registry shows
  * them in the library's own form, {@code raft_commit_index}. Thread-safe.
+ *
+ * <p>If a {@code MeterFilter} drops a tag, the counters that differed by this tag are added up.
  */
 public final class MicrometerMetrics implements Metrics, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(MicrometerMetrics.class);

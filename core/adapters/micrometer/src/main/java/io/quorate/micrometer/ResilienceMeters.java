@@ -30,6 +30,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Parts of one kind need different names. If several have the same one, a warning names it, the
  * counters show the sum, and the gauges show the largest value.
+ *
+ * <p>A breaker or a limit that several guards share counts once.
  */
 public final class ResilienceMeters implements MeterBinder, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ResilienceMeters.class);

@@ -24,6 +24,13 @@ import java.util.concurrent.CompletableFuture;
  * A message bus that propagates the publisher's trace to the subscribers, in message headers
  * defined by the application's propagator ({@code traceparent}). Publishing and handling are spans.
  * For subscribers without tracing, only the headers are visible. Closing it closes the bus.
+ *
+ * <p>The span {@code process} ends when the subscriber returns, even if the message is acknowledged
+ * later. Its {@code error.type} is the exception's class, {@code nacked} or {@code rejected}.
+ * {@code messaging.system} is {@code quorate} unless the constructor names another.
+ *
+ * <p>Without a tracer, messages are unchanged. Trace fields that do not fit into the headers are
+ * left out. If the propagator fails, the message is still sent and delivered.
  */
 public final class TracedBus implements MessageBus {
   private final MessageBus bus;

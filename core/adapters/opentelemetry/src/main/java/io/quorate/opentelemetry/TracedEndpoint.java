@@ -16,6 +16,9 @@ import java.util.concurrent.CompletableFuture;
  * A service of the application whose messages carry the sender's trace context. The handler runs in
  * that trace, and each request is a span on both sides. All nodes must open the service with this
  * class; otherwise they cannot read each other's messages.
+ *
+ * <p>The {@code error.type} of a span is the exception's class, or {@code refused}, {@code failed}
+ * or {@code timeout} for a response. Trace fields that do not fit into the request are left out.
  */
 public final class TracedEndpoint implements Endpoint {
   private final Endpoint endpoint;

@@ -29,6 +29,14 @@ import javax.net.ssl.SSLParameters;
  * <p>Status 429, and 500 and above, count as failures. The guard's retry applies to every method,
  * so use {@code Retry.ifNotSent} for requests that must not run twice. Body handlers and publishers
  * are used once for each attempt.
+ *
+ * <p>The caller receives the last response. Earlier ones are closed before the next attempt; if
+ * that attempt is never sent, the caller gets a {@link FailedResponse}. A replica gets no extra
+ * traffic for answering quickly with another error, such as 404.
+ *
+ * <p>Each attempt runs on a virtual thread. A call with a {@code PushPromiseHandler}, or through
+ * your own subclass of {@code HttpClient}, begins on the calling thread instead, and needs a free
+ * thread in the common pool.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // these stages only complete or cancel other futures
 public final class BalancedHttpClient extends HttpClient {

@@ -16,6 +16,9 @@ import java.util.Objects;
  * <p>{@code UNAVAILABLE}, {@code INTERNAL}, {@code UNKNOWN}, {@code DATA_LOSS} and {@code
  * DEADLINE_EXCEEDED} count as failures, and {@code RESOURCE_EXHAUSTED} too. Any other status is an
  * answer. A refusal by the guard becomes {@code UNAVAILABLE}.
+ *
+ * <p>A replica gets no extra traffic for answering quickly with another error, such as
+ * {@code UNIMPLEMENTED}.
  */
 public final class GrpcInterceptor implements ClientInterceptor {
   private final Picker<? extends Channel> replicas;

@@ -45,6 +45,12 @@ import java.util.concurrent.atomic.AtomicInteger;
  * <p>A region that the router has left no longer appears in answers; resolvers drop it within
  * {@link Builder#timeToLive}. If no region is healthy, the answer is the one with the most capacity
  * left.
+ *
+ * <p>A client in an unlisted private subnet is located by its resolver's address. The addresses of
+ * a region are returned in varying order. A returning region gets its clients back one network at a
+ * time: a /24, or a /56 with IPv6. If only some regions have an IPv6 address, the server logs a
+ * warning at the start (RFC 7871, section 7.4). The records of the name servers live for an hour.
+ * The server runs on Netty 4.1 and 4.2.
  */
 public final class GeoDns implements AutoCloseable {
   private static final int ATTEMPTS = 10;

@@ -34,6 +34,10 @@ import javax.net.ssl.SSLContext;
  * <p>The health service's {@code Watch} sends a change within a second, and ends when the server
  * closes.
  *
+ * <p>The server accepts 4,608 connections, of which a model may use one for each request in its
+ * queue. A connection carries 1,024 calls at once, and its client queues further calls. Give each
+ * model its own channel if one client may have that many calls in flight.
+ *
  * @since 0.2.0
  */
 public final class GrpcServer implements AutoCloseable {

@@ -38,6 +38,13 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The metrics of a closed version disappear five minutes after its last request. A warning has
  * the exception of a failed model, at most every 10 s.
+ *
+ * <p>One model cannot use up a resource of the whole server: it answers 503 first, while probes and
+ * other models answer normally. It may use 4,096 HTTP connections. Another 512 remain for the
+ * others, and a refusal closes such a connection. Of the memory for requests, by default a quarter
+ * of the heap and at least 64 MiB, one model may use nine tenths. That share falls to three
+ * quarters if its requests are very large and another model is loaded. Requests of up to 8 KiB need
+ * none of this memory.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // the end of the event loops completes ended
 public final class InferenceServer implements AutoCloseable {

@@ -196,6 +196,8 @@ public final class ModelServer<I, O> implements AutoCloseable {
    * Loads a version before it is needed. The future completes when the version is ready, or fails
    * with the reason; other versions stay as they are. Tries again even if the last load has failed
    * just now.
+   *
+   * <p>Unlike a request, this call may close any idle model to make room.
    */
   public CompletableFuture<Void> load(String name, String version) {
     Key key = new Key(name, version);

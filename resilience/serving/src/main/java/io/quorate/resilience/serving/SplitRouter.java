@@ -39,6 +39,10 @@ import org.slf4j.LoggerFactory;
  * versions count for neither. A call that its caller ends with a time-out, by a guard or by {@code
  * orTimeout}, has failed. Copies of calls go to shadow versions after the caller has been answered;
  * copies beyond {@link Builder#maxShadows} are dropped.
+ *
+ * <p>A rollback can take a few hundred failures, or fewer if they continue for more than 5 s. A
+ * call counts as hanging once it has taken 5 s, and ten times as long as the main version's slowest
+ * recent answer.
  */
 public final class SplitRouter {
   private static final Logger log = LoggerFactory.getLogger(SplitRouter.class);
