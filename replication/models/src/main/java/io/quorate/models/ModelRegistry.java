@@ -61,6 +61,32 @@ import java.util.function.UnaryOperator;
  * <p>Changes fail with a {@link RefusedException} if they had no effect, and with an {@link
  * io.quorate.core.IndeterminateException} if they may have had one. Each may be repeated.
  *
+ * <p>A model has one candidate at a time. While two versions are compared, both compute some of the
+ * same inputs, for about a fifth of a replica's time at most. A probation needs both time and
+ * answered calls, so a version without traffic stays on probation. A release waits while no replica
+ * of its model runs; a model's first release fails at its timeout instead. The reason for a
+ * rollback quotes one exception, which may contain a caller's input. Only the caller of {@code
+ * release}, operators and the log see it.
+ *
+ * <p>A starting node is ready once it has its models. A node that cannot load the main version
+ * serves its former one, and keeps trying. While the members are down, each replica can still fall
+ * back from a bad version by itself. The log has one message for each class of exception of a
+ * failing model. Every member holds the files of the versions in use, at up to twice their size. In
+ * a simulation, a loader must read its files with {@link ModelFiles#open}.
+ *
+ * <p>A rollback for outcomes needs at least 50 of them from a few dozen users, and a loss of over 1
+ * % of the stable mean. At a rate of 85 %, 6,000 outcomes of each version detect a loss of five
+ * points in at least nine of ten releases. At most 1 % of simulated releases of equal versions are
+ * rolled back. Outcomes of mixed signs need a larger loss, and a release without steps is not
+ * judged by outcomes. Changing a split's share begins new sums. A replica that crashes loses at
+ * most the outcomes of its last ten seconds.
+ *
+ * <p>Outcomes that come at once are judged within seconds. For late ones, a verdict can take twice
+ * their usual delay, or half as long if no outcomes of the unreported answers could make up for the
+ * loss. Missing outcomes favour neither version if those of both come at once or not at all, as
+ * optional ratings do. {@link #results} has the last 20 trials, and omits a confidence interval
+ * while the outcomes are too few or too skewed for it to hold.
+ *
  * @param <I> the type of inputs
  * @param <O> the type of answers
  */

@@ -10,6 +10,12 @@ import java.util.function.Predicate;
  * <p>If memory is short, a release without steps may replace its own main version in memory, but
  * only while the model has no calls.
  *
+ * <p>Each loaded version reserves the memory that its {@code Model.bytes()} states, or else the
+ * size of its files. A version that does not fit is refused. To make room, a replica unloads only
+ * idle versions, such as the previous one during a probation. That probation then detects only
+ * crashes and a version that fails most calls, and a rollback has to load the previous version
+ * first. A gate needs room for one more model beyond the limit.
+ *
  * @param serving the memory and the batches of the loaded models
  * @param keep the number of newest versions that a model keeps when this node publishes; at least
  *     1. The main version, the previous one and a candidate stay in addition

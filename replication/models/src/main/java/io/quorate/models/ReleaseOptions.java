@@ -42,6 +42,17 @@ import java.util.List;
  * <p>A model's first version is withdrawn only if replicas crash at least three times before one
  * process has answered 20 calls with it.
  *
+ * <p>A signature is incompatible if it has other inputs, lacks an output, or changes a type, a
+ * fixed dimension or a classifier's classes. If such a change is allowed, callers may get answers
+ * with either signature until the probation ends. A first version that was withdrawn returns only
+ * with {@code release}, and not with {@code releaseOnce}.
+ *
+ * <p>Orderly stops and lost links do not count as crashes, but a stop after a broken device does. A
+ * crash counts against the version on probation even if another model in the process has caused it.
+ * A version that is as fast on one input, but gains less from batches, is noticed only while it has
+ * under half of the users. A wave waits for a quarter of {@code minCalls}, and at most {@code
+ * stepTime} for more calls.
+ *
  * @param steps the shares of users that the version gets before it gets all, in percent; ascending,
  *     0.01 to 100. Without steps, all users get the version as soon as it is loaded
  * @param stepTime the shortest duration of a step

@@ -15,6 +15,9 @@ import java.util.function.UnaryOperator;
  *
  * <p>A starting replica deletes the scratch folders that killed replicas have left beside its own.
  *
+ * <p>The scratch folder is in {@code java.io.tmpdir} by default. The grants for replicas and for
+ * their callers allow neither to publish, to release or to read a store.
+ *
  * @param members addresses of members; one that answers is enough
  * @param peers addresses of other replicas, usually one DNS name for all. A new replica gets its
  *     models there while no member answers

@@ -24,6 +24,12 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Concurrent calls of one node for one key share a write. By default, a bucket is deleted some
  * seconds after it is full again, so that keys such as user names do not accumulate. Thread-safe.
+ *
+ * <p>A bucket is deleted ten seconds after it is full, or after 30 days if a new bucket would start
+ * with fewer tokens ({@code initialTokens}, {@code forceAddTokens}). Refills use the nodes' wall
+ * clocks. After a call on a node whose clock is ahead, the bucket gets no tokens until the other
+ * clocks have caught up. A call that exceeds its request timeout throws Bucket4j's {@code
+ * TimeoutException}, and may still consume its tokens.
  */
 public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyManager<String> {
   private final ConsistentStore<String, byte[]> buckets;

@@ -25,6 +25,11 @@ import net.javacrumbs.shedlock.support.LockException;
  *
  * <p>ShedLock's locks have no fencing token, so a task that outlasts {@code lockAtMostFor} may run
  * twice at once. A daily job or a lock of the cluster is renewed while its work runs.
+ *
+ * <p>Both durations of a lock elapse only while the cluster has a leader: if all nodes stop for an
+ * hour, locks last an hour longer. {@code lockAtLeastFor} only has to cover the clock skew between
+ * the nodes' schedulers. Each lock is a key in the store {@code shedlock}; delete the key to
+ * release the lock.
  */
 public final class QuorateLockProvider implements ExtensibleLockProvider {
   private static final Duration SHORTEST = Duration.ofMillis(1);

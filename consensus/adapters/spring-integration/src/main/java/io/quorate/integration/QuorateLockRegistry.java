@@ -15,6 +15,10 @@ import org.springframework.integration.support.locks.LockRegistry;
  * <p>A lock belongs to the thread that has acquired it, and can be acquired several times. Its
  * process renews it; if the process dies, the lock is free after ten seconds. {@code unlock} throws
  * a {@link java.util.ConcurrentModificationException} if the lock was lost in the meantime.
+ *
+ * <p>Without a majority of the nodes, {@code tryLock} with a timeout returns false after that time,
+ * or within a second if the time is shorter. The other methods that acquire a lock throw an {@code
+ * IllegalStateException} that names the reason.
  */
 public final class QuorateLockRegistry implements LockRegistry<Lock> {
   private final Coordination coordination;

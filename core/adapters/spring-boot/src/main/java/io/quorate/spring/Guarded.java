@@ -20,6 +20,27 @@ import java.lang.annotation.Target;
  * <p>The application does not start if the guard is unknown, if no fallback fits, if fallbacks form
  * a cycle, or if the method is private, static or final.
  *
+ * <p>The start also fails for a result of type {@code Flux}. A time limit interrupts the method,
+ * even an asynchronous one, or one that blocks before it returns a future. On a virtual thread, the
+ * interrupt closes a socket. A late result is never used. Attempts and fallbacks see the caller's
+ * MDC, locale, request and security context; a retry that outlives its request finds that request
+ * closed.
+ *
+ * <p>A transactional method that throws an ignored exception follows Spring's rules, and is not
+ * retried. With an exception in {@code noRollbackFor}, it commits, and the call ends with that
+ * exception. If it returns in time, it commits without a time limit, and the caller gets the result
+ * or the exception of an {@code afterCommit} callback. If it returns an incomplete future, or a
+ * lazy {@code Mono} under JDBC, it commits at once, and gets no retry and no fallback unless it is
+ * {@code readOnly}. If the method only calls transactional beans, a time limit rolls back the
+ * transaction that it interrupts, and any that Spring's {@code Retryable} begins to repeat it.
+ * Earlier transactions stay committed.
+ *
+ * <p>The method's access checks apply to its fallback in any order of advice. An invalid argument
+ * reaches the caller even while the breaker is open; an invalid result is a failure. A cache runs
+ * inside the guard by default, so hits use permits and count as successes. The order of a cache
+ * outside the guard must exceed 600, that of Spring Security's last check. A cache that precedes an
+ * access check is moved behind it, with a warning.
+ *
  * @since 0.3.0
  */
 @Documented

@@ -59,6 +59,39 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
  * A node of a cluster as Spring beans. The node starts when a bean is first needed, so an
  * application that only uses breakers has none. The application can replace most beans. Spring
  * closes them after the web server, and the stores before the node.
+ *
+ * <p>The application cannot replace {@code Cluster}, {@code QuorateGuards} and {@code
+ * QuorateTopics}. A {@code TopicsOptions} bean changes the settings of the {@code MessageBus}.
+ * Components of the application track the members with {@code NodeList.follow} and {@code listen},
+ * and their Raft groups with {@code Cluster.follow}. An initial member with an empty disk waits for
+ * a majority of {@code quorate.members}, since the others may have the cluster's data. Environment
+ * variables and system properties are exempt from the check for unknown settings.
+ *
+ * <p>Lazy initialization is turned off for beans of the library's types, and for beans that receive
+ * {@code MessageBus}, {@code Coordination}, {@code Cluster} or {@code NodeList} in a field, a
+ * constructor or a bean method. With declared topics, that includes bean methods that return an
+ * interface.
+ *
+ * <p>The health indicator {@code quorate} is {@code DOWN} if a store has failed. It is {@code
+ * OUT_OF_SERVICE} while a component does not serve or has no quorum, or the node waits for a
+ * stalled training job. Open breakers do not change its status, and {@code
+ * management.health.quorate.enabled=false} removes it. Metrics cover the library and every guard,
+ * breaker, limit, cache or balancer bean. The node depends on the meter registry, so a {@code
+ * MeterFilter} or a customizer must not depend on the node. To tag metrics with the node's name,
+ * set {@code management.metrics.tags.node} to the value of {@code quorate.node}.
+ *
+ * <p>Shutdown has five steps. First, annotated listeners finish their deliveries, within {@code
+ * spring.lifecycle.timeout-per-shutdown-phase}, and the web server stops. Second, the hooks of
+ * {@code Environment.onClose} and running daily jobs finish, before Spring stops clients such as
+ * connection factories. Third, Spring destroys the beans that use the node, and executors that are
+ * newer than the node; their destroy methods may still take locks and acknowledge messages. Fourth,
+ * deliveries and work under locks finish. Steps two to four share 30 s. Fifth, stores and all other
+ * beans close, and the node last.
+ *
+ * <p>A bean that was created before the node, and looks a store up later, is destroyed in the fifth
+ * step. Work under a lock that runs until such a bean stops it must also watch {@code isHeld()}, or
+ * closing takes 30 s. A configuration that uses the node and has a destroy method closes early,
+ * together with the pools that it declares.
  */
 @AutoConfiguration(
     afterName = {

@@ -20,6 +20,12 @@ import org.springframework.core.env.Environment;
  * The guards configured in {@code quorate.guards}. Code and {@link Guarded} methods that use one
  * name share its breaker and limits. Thread-safe.
  *
+ * <p>{@code quorate.guard-defaults} supplies the keys that a guard does not set. It cannot set
+ * {@code retry.idempotent} to true, and any {@code retry} key in it turns retries on for all
+ * guards. A change of the settings needs a restart. Each {@code Listener} bean gets the events of
+ * all guards, once the application has started. The endpoint {@code quoratebreakers} takes the
+ * states {@code FORCED_OPEN}, {@code FORCED_CLOSED} and {@code CLOSED}.
+ *
  * @since 0.3.0
  */
 public final class QuorateGuards {

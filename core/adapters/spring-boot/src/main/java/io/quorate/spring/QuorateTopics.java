@@ -24,6 +24,11 @@ import org.springframework.util.ClassUtils;
  *
  * <p>An application that declares no topics starts none.
  *
+ * <p>Another {@code kind}, {@code partitions} or {@code compacted} than an existing topic has fails
+ * the start, or keeps the application unready. For the other settings, the cluster remembers each
+ * value and applies only a new one, so older settings undo neither a newer deployment nor a call of
+ * {@code MessageBus.change}. The log shows the remaining differences.
+ *
  * @since 0.4.0
  */
 public final class QuorateTopics {

@@ -20,6 +20,16 @@ import java.lang.annotation.Target;
  * <p>A listener is not found if its bean is lazy and is declared by an interface, because its class
  * is unknown until Spring creates the bean. Declare such a bean by its class.
  *
+ * <p>Any failure rolls the method's transaction back, unless {@code noRollbackFor} names it.
+ * Separate transactions of other beans follow Spring's rules. A deletion in a compacted topic
+ * becomes a dead letter, unless the method takes an {@code Optional}. An undeclared topic, or a
+ * {@code List} for a topic of single values, fails the start. The start waits for topics and
+ * listeners for at most 10 s; after that, only the readiness does.
+ *
+ * <p>With an {@code ObservationRegistry}, the observations are {@code quorate.topic.publish} and
+ * {@code quorate.topic.listener}, with the tags {@code topic}, {@code group}, {@code listener} and
+ * {@code error}.
+ *
  * @since 0.4.0
  */
 @Documented

@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -42,6 +43,9 @@ import org.springframework.web.client.RestClient;
 
 /** The beans of the manual run, and its settings are bound without starting a node. */
 class ReadmeTest {
+  private static final Map<String, Integer> YAML_BLOCKS =
+      Map.of("spring-boot", 2, "spring-guards", 2, "spring-topics", 1);
+
   @Configuration
   static class Prices {
     @Bean
@@ -106,7 +110,7 @@ class ReadmeTest {
   @Test
   @SuppressWarnings("unchecked") // The only such bean.
   void the_listener_receives_a_published_order(@TempDir Path directory) throws IOException {
-    PropertySource<?> settings = source(3);
+    PropertySource<?> settings = source("spring-topics", 0);
     GuardedTest.application()
         .withPropertyValues("quorate.directory=" + directory)
         .withInitializer(context -> context.getEnvironment().getPropertySources().addLast(settings))
@@ -148,7 +152,8 @@ class ReadmeTest {
           exchange.close();
         });
     replica.start();
-    List<PropertySource<?>> settings = List.of(source(1), source(2));
+    List<PropertySource<?>> settings =
+        List.of(source("spring-guards", 0), source("spring-guards", 1));
     try {
       GuardedTest.application("timeout=1m")
           .withPropertyValues(
@@ -199,26 +204,26 @@ class ReadmeTest {
     NodeId single =
         new Binder(List.of()).bindOrCreate("quorate", QuorateProperties.class).self(() -> "shop-0");
 
-    assertThat(yaml(4).bind("quorate", ClusterProperties.class).get().initialMembers())
+    assertThat(yaml(1).bind("quorate", ClusterProperties.class).get().initialMembers())
         .containsExactly(single.value());
-    assertThat(yaml(4).bind("quorate", QuorateProperties.class).get().addresses())
+    assertThat(yaml(1).bind("quorate", QuorateProperties.class).get().addresses())
         .hasSize(3)
         .containsKey(single);
   }
 
   private static Binder yaml(int index) throws IOException {
-    return new Binder(ConfigurationPropertySources.from(source(index)));
+    return new Binder(ConfigurationPropertySources.from(source("spring-boot", index)));
   }
 
-  private static PropertySource<?> source(int index) throws IOException {
+  private static PropertySource<?> source(String page, int index) throws IOException {
     List<MatchResult> blocks =
         Pattern.compile("(?s)```yaml(.*?)```")
             .matcher(
-                Files.readString(Path.of("../../../examples/manual/integrations/spring-boot.md")))
+                Files.readString(Path.of("../../../examples/manual/integrations/" + page + ".md")))
             .results()
             .toList();
-    assertThat(blocks).as("each block needs a test").hasSize(5);
+    assertThat(blocks).as("each block needs a test").hasSize(YAML_BLOCKS.get(page));
     byte[] text = blocks.get(index).group(1).getBytes(StandardCharsets.UTF_8);
-    return new YamlPropertySourceLoader().load("block" + index, new ByteArrayResource(text)).get(0);
+    return new YamlPropertySourceLoader().load(page + index, new ByteArrayResource(text)).get(0);
   }
 }

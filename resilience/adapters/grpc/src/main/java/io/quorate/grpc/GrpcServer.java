@@ -38,6 +38,24 @@ import javax.net.ssl.SSLContext;
  * queue. A connection carries 1,024 calls at once, and its client queues further calls. Give each
  * model its own channel if one client may have that many calls in flight.
  *
+ * <p>The server has the six methods of {@code open_inference.proto}, and Triton's {@code
+ * ModelConfig}. It has no streaming inference, shared memory, classification, reflection or
+ * repository call, and no compression except gzip. {@code grpc.health.v1.Health} reports the
+ * readiness for the empty service name and for {@code inference.GRPCInferenceService}. {@code
+ * ModelReady} answers false for an unknown model.
+ *
+ * <p>A response has raw or typed contents as its request has, but {@code FP16} and {@code BF16} are
+ * always raw. Raw contents need fewer copies. Calls with the same metadata {@code quorate-user} get
+ * the same version during a release. The earliest of the call's deadline, the parameter {@code
+ * timeout} and the server's timeout applies. After five minutes, the server asks a client to
+ * reconnect, so that new replicas get load. It closes connections beyond its limit after their
+ * handshake.
+ *
+ * <p>Metrics count calls by their HTTP status. {@code RESOURCE_EXHAUSTED} counts as 413, or as 499
+ * if the message exceeds {@code maxRequestBytes} on the wire, so that gRPC itself cancels the call.
+ * {@code DEADLINE_EXCEEDED} counts as 408 during the upload, 503 in the queue, and 504 during the
+ * computation.
+ *
  * @since 0.2.0
  */
 public final class GrpcServer implements AutoCloseable {

@@ -45,6 +45,22 @@ import org.slf4j.LoggerFactory;
  * of the heap and at least 64 MiB, one model may use nine tenths. That share falls to three
  * quarters if its requests are very large and another model is loaded. Requests of up to 8 KiB need
  * none of this memory.
+ *
+ * <p>The server takes JSON and binary tensors of all 14 types, gzip and deflate, and the parameter
+ * {@code timeout}. It has no shared memory or classification. Responses in JSON carry the strings
+ * {@code "NaN"}, {@code "Infinity"} and {@code "-Infinity"}; requests may use these strings or the
+ * bare words. Among floats, {@code null} marks a missing feature and is read as NaN. An unknown
+ * encoding gets status 415, and a request with too little time to begin gets 503.
+ *
+ * <p>{@code /v2/models/NAME/config} answers with Triton's configuration, and {@code
+ * /v2/models/NAME/ready} with the model's readiness. Like the model's metadata, each loads the
+ * model. The server's readiness also fails once a device is broken. During a drain, each response
+ * closes its connection.
+ *
+ * <p>Headers may take 8 KiB and the request line 4 KiB, and JSON may be 24 levels deep. The JSON of
+ * a response may take an eighth of the heap. The number of connections is limited too. Names of
+ * models and versions may contain letters, digits, underscores, dots and hyphens, and must not
+ * begin with a dot or a hyphen.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // the end of the event loops completes ended
 public final class InferenceServer implements AutoCloseable {

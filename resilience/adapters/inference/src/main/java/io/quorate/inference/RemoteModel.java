@@ -39,6 +39,8 @@ import java.util.concurrent.TimeoutException;
  *   <li>408, 504 or a passed deadline: {@link TimeoutException};
  *   <li>any other status, a lost connection or a malformed response: {@link IOException}.
  * </ul>
+ *
+ * <p>Use {@code Tensor.typed} for unsigned integers and 16-bit floats.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // these stages only complete or cancel other futures
 public final class RemoteModel implements Model<Tensors, Tensors> {

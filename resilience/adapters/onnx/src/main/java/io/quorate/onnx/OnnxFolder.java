@@ -19,6 +19,9 @@ import java.util.Set;
  *
  * <p>A name cannot lead out of the folder. A missing model fails with {@link NoSuchFileException}.
  * Outputs of 16-bit floats keep their type.
+ *
+ * <p>Versions are ordered by their numbers: 1.10.0 follows 1.9.0, and names such as {@code 9.bak}
+ * come first.
  */
 public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
   private static final List<ModelFormat<Tensors, Tensors>> PLAIN =

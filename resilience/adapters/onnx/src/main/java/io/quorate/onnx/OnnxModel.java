@@ -48,6 +48,38 @@ import org.slf4j.LoggerFactory;
  *
  * <p>For each model that relies on {@link #withIndependentRows}, the log names the operator that
  * ended the proof. A request of more than 1,024 rows is never joined with others.
+ *
+ * <p>The proof of independent rows covers dense layers, element-wise operators, embeddings,
+ * convolutions, pooling and recurrent layers; normalisation, reductions and selections within a
+ * row; reshaping that keeps the rows apart; and the trees, linear models and column transformers of
+ * {@code ai.onnx.ml}. It stops at any other operator, at {@code If} and {@code Loop}, at
+ * tokenizers, at the interpolation of a series, and at attention that merges rows and heads into
+ * one axis. {@code BatchOptions.withMaxRows(1)} prevents joining and splitting for a whole server.
+ *
+ * <p>Outputs must be tensors or ZipMaps, so the default export of scikit-learn's multi-output
+ * classifier does not load. A ZipMap answers a request without rows with the shape {@code [0, 0]}.
+ * If the graph lists its classes, a registry refuses a release that changes them or their order. An
+ * input or output without a declared shape takes any shape. Inputs cannot be {@code UINT16}, {@code
+ * UINT32} or {@code UINT64}. {@code BYTES} inputs must be texts in UTF-8; models that take texts
+ * apart refuse NUL and characters above U+FFFF. Pass 16-bit floats as raw bits in a {@code
+ * short[]}; such outputs are a {@code float[]}, unless you call {@link #withHalfOutputs}.
+ *
+ * <p>A model that was exported for a fixed number of rows takes other numbers only if that number
+ * is 1, or if its rows are independent. A request that is computed whole is refused if it has more
+ * than 65,536 rows and a dense layer would take more than 1 GiB, unless the batch size is 1. An
+ * integer division by zero fails only its own request. {@link #withRequestedOutputsOnly} has no
+ * effect if another {@code Model} wraps this one.
+ *
+ * <p>Opening a large model by its path is faster, and takes less memory. The runtime's native
+ * library and the copy of external weights are in {@code java.io.tmpdir}. If that folder is a
+ * {@code tmpfs} or lacks the room, the copy goes into the model's folder, provided that it is
+ * writable. {@link #bytes} includes the native allocations of other threads during the load, and
+ * with ZGC the growth of the heap. A forest of decision trees takes several times its file.
+ *
+ * <p>Working memory stays for 5 s after a large input. Dependent rows, and a single row such as a
+ * long text, are computed whole: 30,000 rows in a layer of 4,096 floats take 469 MiB. If the values
+ * of an input, and not its size, cause a large allocation, that memory may stay until the model is
+ * idle.
  */
 public final class OnnxModel implements Model<Tensors, Tensors> {
   private static final Logger log = LoggerFactory.getLogger(OnnxModel.class);

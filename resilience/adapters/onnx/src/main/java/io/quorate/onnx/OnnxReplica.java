@@ -25,6 +25,10 @@ import java.util.concurrent.RejectedExecutionException;
  *
  * <p>Uses the first input and the first output of the model. For other models, use {@link
  * OnnxModel}.
+ *
+ * <p>A replica computes on one core, and up to 4,096 requests may wait. {@code load} refuses a
+ * model that fails on a test input of all ones. A replica takes no declaration of independent rows;
+ * use an {@link OnnxModel} in a {@code Batcher} for that.
  */
 public final class OnnxReplica implements AutoCloseable {
   private static final int MAX_WAITING = 4_096;

@@ -5,13 +5,33 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.onnx.Layer.Activation;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.balance.LoadBalancer;
+import io.quorate.resilience.serving.Tensor;
+import io.quorate.resilience.serving.Tensors;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the example of this module's page. */
+/** Runs the examples of this module's page. */
 class ReadmeTest {
+  @Test
+  void a_model_in_a_file_answers_one_row(@TempDir Path folder) throws Exception {
+    float[] parameters = {1, 1, 1, 1, 0};
+    byte[] sum = OnnxExport.dense(parameters, List.of(new Layer(4, 1, Activation.IDENTITY)));
+    Path file = Files.write(folder.resolve("sum.onnx"), sum);
+    float[] scores;
+
+    try (OnnxModel model = OnnxModel.open(file)) {
+      Tensors input = Tensors.of("x", Tensor.row(1, 2, 3, 4));
+      scores = model.predict(List.of(input)).getFirst().get("y").floats();
+    }
+
+    assertThat(scores).containsExactly(10f);
+  }
+
   @Test
   void a_trained_model_is_served_by_two_replicas() throws Exception {
     float[] parameters = new float[64 * 10 + 10];

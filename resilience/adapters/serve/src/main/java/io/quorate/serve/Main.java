@@ -27,7 +27,27 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** The program {@code quorate-serve}. */
+/**
+ * The program {@code quorate-serve}.
+ *
+ * <p>The program loads as many models as fit into {@code --memory} when it starts, and exits if
+ * none loads. If a version has packages and an ONNX file, a server with {@code --torch} opens a
+ * package, and any other server the ONNX file. If the GPU breaks, the program exits a second later,
+ * which counts against a version on trial. New connections get a renewed HTTPS certificate within
+ * 10 s; after a broken renewal, the old one stays and a warning is logged. Requests that have begun
+ * always finish after SIGTERM. For 4,096 waiting images of 224 x 224 x 3 bytes, give the heap 3 GB.
+ *
+ * <p>In a cluster, each replica downloads all files of a version, and a drain lasts 5 s longer. A
+ * request may name any loaded version; it is then neither checked nor counted as evidence for a
+ * release. A former version stays loaded until no request has named it for ten minutes, unless it
+ * was rolled back. A replica that starts later answers 404 for it. A member with {@code
+ * --no-models} is ready once it has joined a majority. A wildcard in {@code --listen} stands for
+ * the address of the machine's name. Without {@code --outcomes}, an outcome gets status 403.
+ *
+ * <p>An ONNX model fetches only the requested outputs. In a cluster without {@code --allow-nan}, it
+ * fetches all, and NaN or Infinity in any of them is a failure of the version. If the input had
+ * such values too, the status is 400, and the model does not count as failing.
+ */
 @Command(
     name = "quorate-serve",
     mixinStandardHelpOptions = true,

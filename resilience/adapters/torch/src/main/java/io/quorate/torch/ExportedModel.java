@@ -34,6 +34,12 @@ import java.util.concurrent.Semaphore;
  *
  * <p>{@link #close} leaves the model's memory on a GPU to later models of this process. The code of
  * each distinct export stays loaded; versions that differ only in their weights share it.
+ *
+ * <p>The export tries to refute independent rows: it computes each row alone, and beside rows that
+ * are shuffled, huge, infinite or NaN. It guards the indices of embeddings, {@code one_hot}, {@code
+ * gather}, {@code scatter} and their relatives, expressions such as {@code table[ids]}, and integer
+ * divisions. It refuses a network with an index that it cannot guard. If texts of different lengths
+ * share a batch, each caller gets outputs of its own length.
  */
 public final class ExportedModel implements Model<Tensors, Tensors> {
   static final String KIND = "serving";
