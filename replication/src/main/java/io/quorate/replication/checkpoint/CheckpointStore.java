@@ -22,6 +22,14 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>Safe for use by many threads. What follows on futures, and progress, runs away from the event
  * loops; cancelling a future does not undo the operation.
+ *
+ * <p>A store of a cluster refuses a new folder while its former one has checkpoints. Jobs that
+ * share a folder must start together: a new job refuses a folder that has only the checkpoints of
+ * other jobs.
+ *
+ * <p>If the trainers of a job are a minority of the cluster, the last one to close hands the newest
+ * and the pinned checkpoints to a node with room. It waits while that copy makes progress, and
+ * tries the next node if that one fails. It copies nothing while another trainer runs.
  */
 public interface CheckpointStore extends Lifecycle {
   /**
@@ -178,6 +186,9 @@ public interface CheckpointStore extends Lifecycle {
    * final: every node removes its copy, even one that is down now, and so does this store's
    * archive if it permits that. Only the restore of a backup brings the checkpoint back. Without a
    * cluster, the call deletes only this node's copy.
+   *
+   * <p>After an indeterminate result, the deletion is recorded, but trainers that are cut off may
+   * use the checkpoint until they reach a majority.
    *
    * @return fails with {@link RefusedException} while the checkpoint is pinned or in use, or if
    *     unreachable nodes may have all its copies. A cluster needs a majority, and records about

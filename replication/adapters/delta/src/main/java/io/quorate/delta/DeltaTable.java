@@ -18,6 +18,16 @@ import java.util.stream.Stream;
  * Later commits do not change it. The workers of a job all read the version with which the job
  * began, whichever version they have opened. Thread-safe.
  *
+ * <p>Deletion vectors, partition columns, column mapping by name, and dates that were widened to
+ * timestamps are supported. An added column is null in older files, and a {@code void} column in
+ * all files. A struct with column mapping inside it, and a struct's field that some file lacks, are
+ * refused. So are column mapping by id, absolute paths as in shallow clones, and features that
+ * Delta Kernel does not know.
+ *
+ * <p>The list of files is in memory, and so are 8 bytes for each deleted row of an open file.
+ * Another {@code DataFolder} around this one hides renamed columns, and is refused for files with
+ * deleted rows; wrap the folder below the table instead.
+ *
  * @since 0.2.0
  */
 public final class DeltaTable implements ParquetTable {
@@ -58,6 +68,8 @@ public final class DeltaTable implements ParquetTable {
   /**
    * The files whose partition values in the log, written as {@code column=value/.../name}, match
    * {@code pattern}. The directories in which the files really lie do not matter.
+   *
+   * <p>Values may be plain or escaped, and null is {@code __HIVE_DEFAULT_PARTITION__}.
    */
   @Override
   public DeltaTable matching(String pattern) {

@@ -21,6 +21,16 @@ import org.slf4j.LoggerFactory;
  * <p>Columns are read page by page. Between two windows, all shards together keep pages of at most
  * {@code maxBytes}, and read the others again. Opening a table reads a sample of the columns,
  * unless an interleave is set.
+ *
+ * <p>Files may mix types of numbers, and units of timestamps and durations. A column that has only
+ * nulls in a file matches any type. Other differences fail the start with the names of both files.
+ * A field may be inside a list of structs, and a map is read as the two lists {@code name.key} and
+ * {@code name.value}.
+ *
+ * <p>No pass counts the rows, so {@code withMaxBroken} does not apply. Seeks are slow in text
+ * without a dictionary, and in lists without a page index. Brotli, LZO and Hadoop's LZ4 need their
+ * libraries. The codecs need Hadoop's shaded client jars, but no Hadoop file system is used.
+ * Encrypted files are not supported.
  */
 public final class ParquetFormat<E> implements IndexedFormat<E> {
   private static final Logger log = LoggerFactory.getLogger(ParquetFormat.class);
@@ -71,6 +81,9 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
    * The same format with a known label. Other columns that only ascend, such as an id or a date,
    * then do not make a table count as sorted, and cause no additional reads. A table whose other
    * features differ between its partitions is still mixed. A job that has begun keeps its order.
+   *
+   * <p>A date has a type of time, or is a partition such as {@code day=2026-01-31} or {@code
+   * day=20260131}. Other day numbers count as features.
    *
    * @throws IllegalArgumentException if {@code label} is not among the columns
    * @since 0.2.0

@@ -85,6 +85,9 @@ public final class TorchClassifier implements AutoCloseable {
    * The version to publish, with its network, scaler and lineage. Reads a few batches for the
    * statistics of batch normalisation.
    *
+   * <p>Each node calibrates the network itself, so nodes that publish the same version need CPUs
+   * that round alike. Batch normalisation needs a few rows for each shard.
+   *
    * @param batches the result of {@code TrainingJob.batches} for the {@link #standardized} rows
    * @param shards the number of shards of the job
    */

@@ -43,6 +43,24 @@ import org.slf4j.LoggerFactory;
  * <p>Needs memory outside the heap for the parameters and a gradient, for each gradient that is
  * computed at the same time. {@link #close} releases it.
  *
+ * <p>Frozen parts run in inference mode, and keep their weights and statistics. A part is frozen if
+ * none of its parameters is trained, or if it is in {@code eval()} mode within a script that was
+ * saved in training mode. A script inside a Java network is frozen only as a whole. No name covers
+ * the buffers of a script in which nothing is frozen.
+ *
+ * <p>The built-in optimizers skip a tensor in each step in which no shard's loss reaches it, or in
+ * which a codec rounds its whole gradient to zero. Unused rows of an embedding do decay, as does a
+ * tensor whose gradient is zero. Adam's bias correction counts the steps of the job, while PyTorch
+ * counts those of each tensor. With {@code topK}, only a tensor that has never had a gradient is
+ * skipped. Nothing is skipped by a user's optimizer, by the inner one of {@code LocalSgd}, with the
+ * one-bit codec, with more than about 300 tensors whose sizes do not repeat, or in a run that
+ * version 0.4.0 has begun.
+ *
+ * <p>PyTorch refuses to normalise a single example; to skip such a batch, return {@code new
+ * TorchLoss(arrays.zeros(new Shape()), 0)}. Each gradient takes one thread, unless the property
+ * {@code ai.djl.pytorch.num_threads} is set. The memory outside the heap is limited by {@code
+ * -XX:MaxDirectMemorySize}. The warning about {@code AutoNonVariableTypeMode} is harmless.
+ *
  * @param <B> a batch, as the {@link io.quorate.replication.training.BatchSource} creates it
  */
 public final class TorchModel<B> implements AutoCloseable {
@@ -80,6 +98,16 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * Creates a model from a block of the Deep Java Library (DJL).
+   *
+   * <p>To use a script inside the network, load a DJL model in each call of {@code network}, with
+   * the option {@code trainParam} to train it, and add its block. Keep loaded DJL models reachable,
+   * or DJL closes them. The statistics of such a script can be served only through {@code save}. To
+   * use pretrained layers, load them once, and call {@code setArray} on each new block's
+   * parameters; the arrays are copied. For several inputs, initialize the block in {@code network},
+   * and use {@code name} instead of {@code exactName}.
+   *
+   * <p>A custom block should create temporary arrays with the manager of an input. Arrays from the
+   * manager of DJL's {@code ParameterStore} stay until the model is closed.
    *
    * @param network creates a new block in each call, always with the same layers
    * @param input the shape of a batch, for example {@code new Shape(32, 1, 28, 28)}; the first
@@ -123,6 +151,9 @@ public final class TorchModel<B> implements AutoCloseable {
    * counts the tied weights of a script once. A new run needs it to clip or group tied weights. If
    * the network has such tensors, a job cannot resume the checkpoints that it wrote without this
    * method.
+   *
+   * <p>Without it, tied weights take two places in the parameters. Let a run that has begun finish
+   * before you add this call.
    */
   public TorchModel<B> withStrictLayout() {
     return new TorchModel<>(instances.tied(), input, objective);
@@ -140,6 +171,11 @@ public final class TorchModel<B> implements AutoCloseable {
    * All tensors of the trained network, including frozen ones and statistics, for a safetensors
    * file that PyTorch's {@code load_state_dict} accepts. Buffers of integers or booleans become
    * I64.
+   *
+   * <p>A script does not record {@code persistent=False}, so a network with such buffers needs
+   * {@code strict=False} in {@code load_state_dict}. In rare cases, another CPU changes the stored
+   * answer to the fixed input. A registry then refuses a second export under the same version, and
+   * keeps the first.
    *
    * @param parameters as for {@link #open(float[], List)}
    * @param calibration as for {@link #open(float[], List)}
@@ -286,6 +322,9 @@ public final class TorchModel<B> implements AutoCloseable {
   /**
    * The function that computes gradients, for a {@code TrainingWorker} with any parallelism. It
    * lets the master compare the frozen values, even without the strict layout.
+   *
+   * <p>Passing it to the worker directly is fastest. A wrapper must forward {@code frozenDigest},
+   * {@code repeatsParameters} and {@code tensorLengths}.
    */
   public GradientFunction<B> gradient() {
     return new BufferGradient<>() {
@@ -392,6 +431,10 @@ public final class TorchModel<B> implements AutoCloseable {
    * in this model's network. Those from {@link #weights} contain the answer to a fixed input, which
    * this network must repeat. For others, the log warns if their job has named another network.
    *
+   * <p>The answer may differ by 1 %. It is not compared for weights from Python, for tensors that
+   * were changed after their export, for a network that refuses the fixed input, or by {@code
+   * withWeights}.
+   *
    * @throws IllegalArgumentException if a tensor is missing or has another shape, or if the weights
    *     belong to another network
    * @since 0.2.0
@@ -484,6 +527,8 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * Opens a file that {@link #save} has written.
+   *
+   * <p>The layers are compared, but DJL's format has no checksum for the weights.
    *
    * @throws IllegalArgumentException if the file cannot be read, or contains another network
    */

@@ -6,16 +6,19 @@ import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Activation;
 import ai.djl.nn.SequentialBlock;
 import ai.djl.nn.core.Linear;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.Environment;
 import io.quorate.replication.training.AdamOptions;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.TrainingJob;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 
@@ -55,30 +58,26 @@ public final class Circle {
             (network, points, arrays) ->
                 TorchLoss.crossEntropy(
                     network.apply(arrays.create(points.places)), arrays.create(points.inside)));
-    TrainingOptions job = TrainingOptions.of("circle", circle.exactName("v1"), 4, 42);
+    TrainingOptions options = TrainingOptions.of("circle", circle.exactName("v1"), 4, 42);
 
-    List<Environment> nodes =
-        Environment.local(Files.createTempDirectory("circle"), "master", "worker-1", "worker-2");
-    TrainingMaster master =
-        TrainingMaster.builder(nodes.get(0), job, Optimizer.adam(AdamOptions.of(0.02, 0)))
-            .initial(circle.initial(42))
-            .steps(300)
-            .open();
-    for (Environment node : nodes.subList(1, 3)) {
-      TrainingWorker.builder(node, job, circle.gradient(), new Sample())
-          .parameters(circle.size())
-          .master(nodes.get(0).self())
-          .open();
+    List<Cluster> nodes = Cluster.local(Files.createTempDirectory("circle"), 2, "a", "b");
+    List<TrainingJob> jobs = new ArrayList<>();
+    for (Cluster cluster : nodes) { // In a service, each node is a process.
+      Environment node = cluster.environment();
+      var master = TrainingMaster.builder(node, options, Optimizer.adam(AdamOptions.of(0.02, 0)));
+      var worker = TrainingWorker.builder(node, options, circle.gradient(), new Sample());
+      master.initial(circle.initial(42)).run(1).steps(300);
+      jobs.add(TrainingJob.open(cluster, options, master, worker.parameters(circle.size())));
     }
-    float[] trained = await(master.report()).parameters();
+    float[] trained = await(jobs.getFirst().model()).parameters();
 
     try (Model<Tensor, Tensor> model = circle.open(trained, List.of())) {
       for (Tensor scores : model.predict(List.of(Tensor.row(0, 0.1f), Tensor.row(0.9f, -0.8f)))) {
         float[] score = scores.floats();
-        System.out.println(score[1] > score[0] ? "inside" : "outside");
+        IO.println(score[1] > score[0] ? "inside" : "outside");
       }
     }
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
     circle.close();
   }
 }

@@ -55,6 +55,25 @@ import software.amazon.awssdk.services.s3.model.S3Response;
  *
  * <p>An upload resumes at the first missing piece, and counts as archived once its manifest was
  * read back intact. Until the bucket has answered once, a save takes its id from the clock.
+ *
+ * <p>A failed upload is retried until a newer save replaces it. A closing cluster waits up to an
+ * hour for the uploads that are due, unless they stall for 30 s or fail six times in a row. The
+ * store's own {@code close} gives a transfer two seconds, and the upload continues when the store
+ * is opened again. A writer that is {@code keepLast} checkpoints behind another loses its upload.
+ * Damage after the first {@code whenArchived()} goes unnoticed until a download.
+ *
+ * <p>If the client's retries are exhausted during a download, {@code latest()} fails and the next
+ * call starts over, so allow more retries on an unreliable link. If the server permanently refuses
+ * to read a checkpoint, delete its manifest to use an older one.
+ *
+ * <p>Pins are small shards with names such as {@code quorate-pin-1}, so any {@code
+ * CheckpointArchive} stores them. Without the right {@code s3:DeleteObject}, old checkpoints stay,
+ * with a warning. If the server reports a full bucket, unfinished uploads are deleted, and then the
+ * oldest checkpoint every five minutes, but never the newest intact one or pinned ones. MinIO with
+ * a full disk only closes the connection.
+ *
+ * <p>The adapter is tested with S3Mock 5.2.3, MinIO 2025-01-20 and SeaweedFS 4.18. The SDK's {@code
+ * url-connection-client}, {@code apache-client} and {@code apache5-client} all work.
  */
 public final class S3Archive implements CheckpointArchive {
   private static final int PIECE_BYTES = 32 << 20;

@@ -37,6 +37,10 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  *
  * <p>Workers do not share their caches: if a table has fewer row groups than the workers read at
  * once, several workers fetch the same row group.
+ *
+ * <p>An object that is replaced while it is read is refused. The cache needs room for one row group
+ * at each place at which a worker reads. Otherwise, reading takes a request for each page, and the
+ * log warns.
  */
 public final class S3Folder implements DataFolder {
   private static final Logger log = LoggerFactory.getLogger(S3Folder.class);

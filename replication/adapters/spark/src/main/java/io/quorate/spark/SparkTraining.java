@@ -30,6 +30,11 @@ import scala.jdk.javaapi.FutureConverters;
  * <p>The tasks are ordinary ones, not those of a barrier stage. If an executor is lost, the others
  * take over its partition and go on; a barrier would stop them all and wait for as many executors
  * as before. The master has the state, so no step is lost.
+ *
+ * <p>Rows are kept in memory, so each task needs more of it if there are fewer task slots than
+ * partitions. Hadoop's readers reuse one object for all rows; the job copies such rows, or fails if
+ * it cannot. The gradient may use broadcasts, accumulators and {@code TaskContext.get()}. A task
+ * fails if it cannot reach the driver within {@code spark.network.timeout} of its start.
  */
 public final class SparkTraining {
   private static final Logger log = LoggerFactory.getLogger(SparkTraining.class);

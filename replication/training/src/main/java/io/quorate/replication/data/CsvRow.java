@@ -50,6 +50,9 @@ public final class CsvRow {
   /**
    * The number in {@code column}; empty if the cell is empty, or has a text such as {@code NA} or
    * {@code null}. Otherwise fails as {@link #number} does.
+   *
+   * <p>The texts of a missing value include {@code NA}, {@code N/A}, {@code NaN}, {@code null} and
+   * {@code None}.
    */
   public OptionalDouble optionalNumber(String column) {
     double plain = plainNumber(column);

@@ -150,6 +150,12 @@ public record FileBatchOptions(
    * to four times {@code interleave}. Without this call, a shuffled Parquet table gets 64 places
    * divided by the number of its columns, and any other table 128.
    *
+   * <p>Set 128 if each step must mix a Parquet table by a column that is not read, or, with a named
+   * label, by a feature that drifts by less than 0.4 standard deviations. Do so too if the log
+   * warns that only some partitions were compared, and the others may differ. Compressed files of
+   * more than 8 MiB get fewer places, since each seek decompresses a {@code .gz} file from its
+   * start. Your own format can name its sorted columns in {@code IndexedFormat.Summary}.
+   *
    * @since 0.2.0
    */
   public FileBatchOptions withInterleave(int interleave) {

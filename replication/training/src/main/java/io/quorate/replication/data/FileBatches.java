@@ -30,6 +30,10 @@ import org.slf4j.LoggerFactory;
  * <p>An order in the table that the sample misses is not mixed, and neither is a large sorted
  * {@code .gz} file, because gzip cannot seek. Set {@link FileBatchOptions#withInterleave}, unpack
  * the files, or shuffle the table when you write it.
+ *
+ * <p>The columns of all files must agree: in their kind for Parquet, and in their names and order
+ * for CSV that is read by position. A source that wraps these batches must forward {@code
+ * description}, {@code listing} and {@code pinnedTo}.
  */
 public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(FileBatches.class);

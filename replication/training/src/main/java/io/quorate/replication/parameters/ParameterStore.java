@@ -33,6 +33,9 @@ import java.util.function.Supplier;
  * node opens a finished job before its checkpoint store, the job elects a master that runs no steps
  * and only serves the rows. A node that reads no rows and has closed the checkpoint store does not
  * report an outage of the tables in {@code /health}.
+ *
+ * <p>A job is refused if it omits a table that has rows, or changes a table's width or optimizer,
+ * or the number of slots. Imports and exports continue when nodes fail, join or leave.
  */
 public final class ParameterStore implements Lifecycle {
   private final ParameterNode node;
@@ -111,6 +114,8 @@ public final class ParameterStore implements Lifecycle {
    * <p>The rows are text in the format of {@link #exportRows}; the header may be missing. They are
    * read a few at a time. An invalid line fails the {@code TrainingMaster}'s report, which names
    * the line. The optimizer's state begins at zero.
+   *
+   * <p>A text without rows is refused.
    *
    * @param source opens the text, more than once if it has to be read again; the stream is closed
    *     after use

@@ -73,6 +73,11 @@ public final class MasterBuilder {
    * The parameters at step 0; copied by {@link #open}. If there is a checkpoint, only their number
    * matters.
    *
+   * <p>A new run without embedding tables begins with an empty state of the optimizer, and with the
+   * values of the node that becomes master. Nodes do not compare these values. The former run's
+   * checkpoints stay until the new run has saved one, so it is safe to read the values with {@code
+   * TrainingModel.newest} after a restart.
+   *
    * @throws IllegalArgumentException if there are none
    */
   public MasterBuilder initial(float[] parameters) {
@@ -130,6 +135,9 @@ public final class MasterBuilder {
    *
    * <p>A {@link TrainingJob} needs a number, since a restart and a new night look alike.
    *
+   * <p>A job that was stored without a number has run 0, which refuses a node that asks for other
+   * steps.
+   *
    * @param number 0 is the run of a job that had no number so far
    * @throws IllegalArgumentException if {@code number} is negative
    * @since 0.2.0
@@ -146,6 +154,8 @@ public final class MasterBuilder {
    * Numbers the run by its day, as {@code yyyyMMdd} followed by two digits for the repetition. A
    * higher repetition trains that day again, on the newest data. In a {@link TrainingJob}, a node
    * that names a lower repetition takes part in the recorded one. Otherwise as {@link #run(long)}.
+   *
+   * <p>The day is not compared with the clock.
    *
    * @param repetition 0 for the first run of a day; at most 99
    * @since 0.2.0
@@ -224,6 +234,9 @@ public final class MasterBuilder {
    * as many shards are computed at once as results fit, unless the workers add the gradients. A
    * state above this size is not copied for a checkpoint: the optimizer waits for the disk instead.
    *
+   * <p>If the workers' exchanges keep failing, the master adds the gradients for some steps, and
+   * logs the cause. It warns if this limit then leaves workers idle.
+   *
    * @throws IllegalArgumentException if {@code bytes} is less than 1
    */
   public MasterBuilder bufferBytes(long bytes) {
@@ -245,6 +258,10 @@ public final class MasterBuilder {
    * Validates checkpoints and keeps the one with the lowest loss pinned: see {@link
    * TrainingMaster#best}. If validation is slower than training, checkpoints are skipped, but never
    * the last. A new master first validates the checkpoints that the store still has.
+   *
+   * <p>The holder of the pin is {@code best of JOB}, for {@code CheckpointStore.pinnedBy}. On a new
+   * machine, the job finds its best checkpoint in the store's archive. A new run deletes the best
+   * checkpoint of an earlier one.
    *
    * @param loss called on its own thread, one call at a time; it may call the master
    */

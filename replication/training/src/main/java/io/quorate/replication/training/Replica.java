@@ -18,6 +18,30 @@ import java.util.List;
  * call. Any method may throw {@link BrokenReplicaException}. The application closes the replica
  * after the job has ended.
  *
+ * <p>A job of replicas needs a {@code TrainingJob}, {@code FullSync}, a built-in optimizer, and the
+ * codec {@code dense} or {@code bf16}. It refuses {@code reduceOnMaster()} and a parallelism above
+ * 1. All workers copy the initial parameters from the replica of the first master. A worker adds
+ * its shards in a fixed order, so the bits do not depend on the workers if the replica repeats its
+ * own. Checkpoints have the format of jobs on arrays.
+ *
+ * <p>The job waits while a joining worker copies the state, for up to {@code workerTimeout} plus
+ * the time of eight steps. A slower worker would slow every step, so the job continues without it,
+ * logs a warning, and lets it retry after a growing pause. The first step waits for a second
+ * replica for up to half of {@code stepTimeout}. Copies do not count against {@code stepTimeout}.
+ *
+ * <p>Other workers repeat the gradient of a slow replica, as {@code Speculation} describes, and
+ * continue without it. If it is the master's, another node becomes the master once the steps have
+ * waited for five times {@code workerTimeout} plus the time of a step. A frozen or unreachable
+ * worker costs {@code workerTimeout}. If two workers cannot reach each other, the job continues
+ * without one of them for 1 s, doubling up to 256 s. A node leaves the job if its replica throws
+ * {@code BrokenReplicaException} or fails within {@code restore}; {@code TrainingJob.ended()} then
+ * fails there.
+ *
+ * <p>Beside its state, a replica holds about log2(shards of the worker) + 1 gradients. A checkpoint
+ * or a join adds a copy of the state, and a further copy waits if {@code checkpointEvery} is too
+ * low for the disk. Steps and checkpoints need no vector on the heap, but the final report and each
+ * {@code onModel} hold the parameters there.
+ *
  * @param <B> a batch, as {@link BatchSource} makes it
  * @since 0.5.0
  */

@@ -40,6 +40,22 @@ import java.util.function.Supplier;
  *         TrainingWorker.builder(node, options, gradients, batches).parameters(initial.length));
  * TrainingModel trained = await(job.model());
  * }</pre>
+ *
+ * <p>The node whose {@code open} begins a run, usually the second, decides the run's data and its
+ * number of steps. A node that waits for a later run works for the active one meanwhile. It fails
+ * if a still later run begins, or if all other nodes wait for later ones.
+ *
+ * <p>A node whose data or settings differ from the run's fails with the difference if the run ends,
+ * or takes no step within the step timeout. If its request takes effect after {@code model()} has
+ * returned, the node trains again; open the job again to get the new model.
+ *
+ * <p>A failed run resumes from its checkpoint, on the same table version, when all its running
+ * nodes open it again. That retry fails if all but one of its nodes are removed before its first
+ * checkpoint. An unfinished run from a backup takes its table version and its preprocessing from
+ * its checkpoint. In a folder without versions, it continues with the present files.
+ *
+ * <p>Nodes keep reporting a job that has ended, so dropping it from the catalog needs {@code
+ * --even-if-open}.
  */
 public final class TrainingJob implements Lifecycle {
   private final Environment environment;
@@ -171,6 +187,9 @@ public final class TrainingJob implements Lifecycle {
    * Ends this node's part and its request; the other nodes continue the job. A master first saves a
    * checkpoint, for up to 20 seconds, so wait for {@link #ended} or close the cluster before the
    * process exits.
+   *
+   * <p>With a codec that keeps residuals, that checkpoint needs up to two more steps. With
+   * embedding tables, it is the next regular checkpoint.
    */
   @Override
   public void close() {

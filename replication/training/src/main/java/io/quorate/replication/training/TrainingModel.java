@@ -31,6 +31,9 @@ public final class TrainingModel {
   /**
    * The newest model in {@code checkpoints}; empty if there is no checkpoint. Only reads the store.
    *
+   * <p>The call is refused while too few nodes have opened the store to rule out a newer
+   * checkpoint. Repeat it then.
+   *
    * @return fails as {@link CheckpointStore#latest} does, or with {@link TrainingException} if the
    *     newest checkpoint was not written by a {@link TrainingMaster}
    */

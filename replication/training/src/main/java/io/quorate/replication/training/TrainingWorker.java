@@ -89,7 +89,11 @@ public final class TrainingWorker implements Lifecycle {
     return driver.ready();
   }
 
-  /** Closes this worker, and completes once the master has been informed or did not answer. */
+  /**
+   * Closes this worker, and completes once the master has been informed or did not answer.
+   *
+   * <p>Wait for the result to remove a worker without repeating a step.
+   */
   @Override
   public CompletableFuture<Void> shutdown() {
     return driver.close();

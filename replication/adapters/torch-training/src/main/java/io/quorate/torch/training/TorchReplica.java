@@ -41,6 +41,10 @@ import java.util.function.Supplier;
  * <p>PyTorch chooses its kernels for the whole process. After an {@code exact} export has been
  * opened, all programs of the process run deterministic kernels. On a CPU, such an export also uses
  * as many threads as PyTorch had during the export.
+ *
+ * <p>The random numbers of dropout follow from the job's seed, the step and the shard. In batch
+ * normalization, each shard normalizes its own batch, and the running statistics follow the mean of
+ * all shards. Frozen parameters do not decay.
  */
 public final class TorchReplica implements Replica<List<Tensors>> {
   private final Device device;

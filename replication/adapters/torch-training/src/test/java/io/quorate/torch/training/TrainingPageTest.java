@@ -43,10 +43,8 @@ class TrainingPageTest {
     Path table = Files.createDirectory(folder.resolve("table"));
     Python.run("trained.py", "parquet", table, "transformer");
     int shards = 2;
-    Torch torch = Exports.torch();
     try (Cluster cluster = Cluster.local(folder.resolve("cluster"), 1, "a").getFirst()) {
-      ModelRegistry<Tensors, Tensors> models =
-          ModelRegistry.open(cluster, files -> ExportedModel.open(torch, files.path()));
+      Torch torch = Torch.load(python);
       TrainingExport export = TrainingExport.read(exportFolder);
       ParquetFormat<Tensors> format =
           ParquetFormat.of(
@@ -59,7 +57,7 @@ class TrainingPageTest {
       TrainingModel trained;
       try (FileBatches<Tensors> batches =
               await(FileBatches.open(node, DataFolder.of(table), format, sizes));
-          TorchReplica replica = TorchReplica.open(Torch.load(python), export)) {
+          TorchReplica replica = TorchReplica.open(torch, export)) {
         TrainingJob job =
             TrainingJob.open(
                 cluster,
@@ -70,19 +68,22 @@ class TrainingPageTest {
         trained = await(job.model());
       }
 
+      ModelRegistry<Tensors, Tensors> models =
+          ModelRegistry.open(cluster, files -> ExportedModel.open(torch, files.path()));
       export.writeServingPackage(trained, folder.resolve("model.pt2"));
       await(models.publish("writer", "1", folder.resolve("model.pt2")));
       await(models.release("writer", "1"));
+
+      Tensors request = Tensors.of("tokens", Tensor.of(new long[8], 1, 8));
+      Deadline deadline = Deadline.after(Duration.ofMinutes(1));
+      Tensor scores = await(models.predict("writer", "ada", request, deadline)).get("output");
 
       try (OutputStream out = Files.newOutputStream(folder.resolve("model.safetensors"))) {
         export.weights(trained).write(out);
       }
 
       assertThat(trained.step()).isEqualTo(12);
-      Tensors request = Tensors.of("tokens", Tensor.of(new long[8], 1, 8));
-      Deadline deadline = Deadline.after(Duration.ofMinutes(1));
-      assertThat(models.predict("writer", "ada", request, deadline).join().get("output").shape())
-          .containsExactly(1, 8, 31);
+      assertThat(scores.shape()).containsExactly(1, 8, 31);
       Weights saved = Weights.read(folder.resolve("model.safetensors"));
       assertThat(saved.parameters(export.layout())).isEqualTo(trained.parameters());
       assertThat(saved.tensor("head.weight")).isEqualTo(saved.tensor("words.weight"));
