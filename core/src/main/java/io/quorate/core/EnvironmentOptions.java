@@ -132,7 +132,19 @@ public record EnvironmentOptions(
         nonBlockingCalls);
   }
 
-  /** States the node's zone, as a {@linkplain io.quorate.core.NodeId name}. */
+  /**
+   * States the node's zone, as a {@linkplain io.quorate.core.NodeId name}.
+   *
+   * <p>A quorum store spreads its replicas over these zones if it is on a cluster, or has a
+   * partitioner and a register. With a fixed placement, it uses the zones of the placement's
+   * members; with three or more zones, it warns if one zone has half the replicas of a key.
+   * {@code LOCAL_QUORUM} and {@code EACH_QUORUM} count by these zones with every placement, unless
+   * its members have zones of their own.
+   *
+   * <p>Values of 512 bytes or more are read from the node's own replica of a shard, so they do not
+   * cross a link between zones. {@code putAll}, {@code getAll} and backups adapt to such a link. In
+   * a steady stream, batching makes a publish slightly slower than its round trips.
+   */
   public EnvironmentOptions withZone(String zone) {
     Text.requireName("zone", zone);
     return new EnvironmentOptions(
@@ -151,6 +163,25 @@ public record EnvironmentOptions(
   /**
    * Reads the roles of peers from {@code file}, and again within seconds of each change. The system
    * property {@code quorate.rights} names the default.
+   *
+   * <p>The grant {@code write} includes {@code consume}, and both include {@code read}. Every peer
+   * may read items, except for {@code item/training-run.JOB}, which has values from the rows. A
+   * client cannot use the sessions of other peers, and one name can hold about half of the 10,000
+   * sessions of a Raft group. Each action and refusal is logged with peer, target and outcome; a
+   * repeated refusal once in ten seconds.
+   *
+   * <p>With only {@code read} on a sharded store, a client's transactions take no locks, and wait
+   * for those of other clients. Such a transaction is retried when its keys change, and fails after
+   * 10 to 60 s.
+   *
+   * <p>A reader of a topic without a group can answer requests only while all subscribers are such
+   * readers. While no {@code consume} grant names the topic, readers can work in a group that has
+   * no other member. A worker with {@code consume} or {@code write} later repeats the messages that
+   * they have acknowledged.
+   *
+   * <p>A file may name only {@code operators}. Without TLS, clients may then use all data, and can
+   * add only themselves as nodes. Without a line {@code members}, a node of a cluster is a member
+   * from the start of its addition until 10 s after its removal.
    */
   public EnvironmentOptions withRights(Path file) {
     return new EnvironmentOptions(

@@ -478,6 +478,11 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * deletes its files when it returns; until then, or until it is removed, the name cannot be used
    * again.
    *
+   * <p>If the name is opened again too early, the store closes and {@link #ready} fails.
+   * Afterwards, the name starts an empty store in the next generation, which the metric label
+   * {@code service} includes: {@code quorum-repair2.invoices}. The keys of a {@link #store} are
+   * deleted in batches, so stop its writers first.
+   *
    * @return completes once all reachable members have deleted their files. Is refused if the
    *     catalog has no such entry, or a reachable node has the component open. A {@link #store} has
    *     no files and need not be closed: only its keys are deleted

@@ -223,7 +223,25 @@ public record ClusterOptions(
         environment, initialMembers, raft, topics, removalAfter, stores, addresses, witnesses);
   }
 
-  /** Keeps the files of this node in {@code directory}. */
+  /**
+   * Keeps the files of this node in {@code directory}.
+   *
+   * <p>The file {@code cluster-lineage} in the directory records the locations at which the node
+   * has run. A location is the host name, the configured address and the path of the directory. The
+   * cluster refuses a copy that starts at another location after its original has run again, or
+   * with other addresses for the initial members. It also refuses a copy that has elected or forced
+   * its own leader. {@code quorate fork} makes copies a separate cluster, which ignores the stored
+   * addresses. If some nodes have no copy, it recovers the Raft groups on the given ones.
+   *
+   * <p>While a node is down, its peers admit an unforked copy with its settings and certificate in
+   * three cases. First, the original has not run since the copy, or has crashed within 30 seconds
+   * of a snapshot. Second, the copy runs at the original's location, or lacks the file. Third, no
+   * reachable node knows that the original has run since the copy.
+   *
+   * <p>When the original returns, the peers disconnect the copy. They cannot do so if the copy has
+   * the original's location or lacks the file, or if the application has its own {@code Transport}.
+   * Raft cannot tell the image of a whole volume from its original.
+   */
   public ClusterOptions withDirectory(Path directory) {
     return withEnvironment(options -> options.withDataDirectory(directory));
   }

@@ -66,6 +66,12 @@ import org.slf4j.LoggerFactory;
  * components, one after another, and repeats steps that fail. If the leader has not registered a
  * component, another node changes it. New nodes come first to the components that were registered
  * first, and leave them last, unless they are dead and being replaced. Thread-safe.
+ *
+ * <p>Running initial members are preferred as voters, unless one of three zones would then have a
+ * majority. A learner replaces a voter whose process or disk has been down for about a minute.
+ * Before an added node stops, it checks whether the group would lose its majority. If so, and most
+ * initial members run, these become the only voters. A single initial member never gets the only
+ * vote, which would put writes on one disk.
  */
 public final class NodeList implements AutoCloseable {
   /** The number of voters for a group in which every node votes. */
@@ -347,6 +353,10 @@ public final class NodeList implements AutoCloseable {
    * node. The call is refused if the node is reachable and an entry is not open, and fails with
    * {@link MissedHandoffException} if the node is reachable and has not handed off an entry. For a
    * dead node, the catalog records the entries that may have lost writes.
+   *
+   * <p>The node stays {@code leaving} until the data of each entry has been handed off, or recorded
+   * as possibly lost. The catalog keeps these records for the last 64 removed nodes. A removed node
+   * keeps its files.
    */
   public CompletableFuture<Void> remove(NodeId node, Duration timeout) {
     return change(List.of(), List.of(node), timeout);

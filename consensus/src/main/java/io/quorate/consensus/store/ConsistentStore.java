@@ -664,6 +664,9 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    * Writes all items as they are now, while the store goes on; on a member of its group. What is
    * written can be {@linkplain #restore restored} anywhere, whatever the nodes there are called.
    *
+   * <p>A backup of {@code Coordination.all()} leaves out locks and permits, and its restore keeps
+   * the present placements and layouts.
+   *
    * @param out may block; is flushed, not closed
    * @return how many items; fails as {@link #get} does, or with the {@link java.io.IOException} of
    *     {@code out}

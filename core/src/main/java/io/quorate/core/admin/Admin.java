@@ -238,6 +238,24 @@ public final class Admin {
    *   <li>{@code /metrics} and {@code /report} describe this node, and {@code /cluster} all nodes.
    * </ul>
    *
+   * <p>The body of a failed probe has the component in its first line, and the reason in the next.
+   * {@code /health} also fails if a training job has been waiting for too long.
+   *
+   * <p>After a start, {@code /ready} waits for only ten seconds for a store that other nodes have
+   * not opened, and with {@code exclude=data} for no data. Later, it fails if the node has known no
+   * leader of the coordination group for 6 s, or if its linearizable reads have failed for 6 s
+   * while another node serves. During a change of the nodes, both limits are 60 s. It also fails if
+   * a write or sync is 30 s overdue, unless the disks of all members hang, and if a component other
+   * than a store is not ready. Without a cluster, every component that does not serve fails it.
+   *
+   * <p>A disk hangs once a write or sync is 10 s overdue; large syncs get more time. {@code doctor}
+   * then names the disk, and {@code /can-stop} does not rely on it. Probes write nothing, so an
+   * idle node notices a hung disk only with its next write.
+   *
+   * <p>{@code /can-stop} fails if the node needs more than ten seconds to send the writes that it
+   * had acknowledged before the question. It ignores a component that needs the application's code
+   * once some node has kept that component closed for 30 s.
+   *
    * @param path may end with a query
    */
   public CompletableFuture<Page> page(String path) {

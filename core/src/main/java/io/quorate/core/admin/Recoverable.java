@@ -13,6 +13,36 @@ import java.util.concurrent.CompletableFuture;
  * are called like those of {@link Operable}. All streams have the format of {@link
  * Operable#backup}, and may block. An item is the unit that a backup counts, such as a key.
  *
+ * <p>{@code quorate backup} and {@code quorate restore} call a component on one node. The library's
+ * components behave as follows.
+ *
+ * <p><b>Backup.</b> A state machine is frozen on the leader. A sharded store pauses its commits
+ * across shards for a few round trips, or for about 8 s if the command dies; a second backup fails
+ * if it begins during that pause. Publishers never wait. A backup fails if topics delete more than
+ * 64 MiB of messages meanwhile, or an eighth of a node's memory budget, or if a {@code DROP_OLDEST}
+ * topic that is not a {@code MEMORY} topic receives more messages than it retains. A checkpoint
+ * store also saves the older checkpoints of the node that is read. Parameter tables are saved once
+ * for each replica, and a model registry as the store and the checkpoints {@code quorate-models}.
+ * Items, such as layouts and placements, are left out.
+ *
+ * <p><b>Restore of stores.</b> Missing stores are created with the options in the archive, and
+ * {@code --replace} empties the stores that were added later. A key of a strongly consistent store
+ * gets a higher version than it had in the archive, or ever had in the target. The age of the
+ * backup counts against each time to live. With {@code --merge}, a merging store merges its values.
+ * Only a cluster with a {@code Coordination} records that a restore is unfinished. Each replica of
+ * a state machine calls {@code restore} and {@code restored}, and uses the heap if its disk is
+ * full. If {@code restore} throws, the machine gets its former state back, and the command fails.
+ *
+ * <p><b>Restore of topics.</b> A merge adds the messages that a topic lacks. Messages keep their
+ * sequences, or get higher ones if other messages have taken those. After {@code --replace}, the
+ * sequences of deleted messages are used again. A merge skips the delayed messages that still wait
+ * in the archive's order, and stores the others again. The detection of duplicates is not restored.
+ * A dead letter waits again if an older one was still waiting. Groups go back even while their
+ * subscribers run, but subscribers that began at {@code LATEST} get no restored messages. A reader
+ * that stores its own position and cannot stop should write the position with
+ * {@code Transaction.ifVersion}, subscribe again when that condition fails, and restart after the
+ * restore.
+ *
  * @since 0.2.0
  */
 public interface Recoverable {

@@ -12,6 +12,16 @@ import java.util.TreeSet;
  * The nodes and the components on which a cluster has agreed. A component has an entry from its
  * first opening, even while no node has it open. Immutable.
  *
+ * <p>The holders of an entry are the nodes that may have its files. Every member holds the quorum,
+ * eventual and sharded stores, and the tables of ended jobs. A checkpoint store is held by the
+ * nodes whose application has opened it, and a job keeps its checkpoints there if they are at least
+ * two. The other members are standbys, which get files only to replace a holder or to provide a
+ * further copy.
+ *
+ * <p>A store that the nodes open for an application that has left it closed keeps its last options.
+ * {@code doctor} names each closed component that the nodes cannot open, except for stores that
+ * were never written.
+ *
  * @param revision the log index at which the catalog was read
  * @param members the present nodes, and the nodes that were removed most recently
  * @since 0.2.0

@@ -27,7 +27,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** One process of the gateway, which uses all five primitives to answer a user's request. */
+/**
+ * One process of the gateway, which uses all five primitives to answer a user's request.
+ *
+ * <p>For each request, it reads the user's profile from a quorum store, calls the user's back end
+ * through a ring, a balancer and a circuit breaker, and counts the request in a Raft state machine.
+ * Requests carry their deadlines, and each server refuses requests beyond 64 at a time.
+ */
 public final class GatewayNode {
   /** The answer if no back end answers, or the breaker is open. */
   private static final String FALLBACK = "bestsellers";

@@ -21,6 +21,10 @@ import picocli.CommandLine.Option;
  *
  * <p>The training cluster has five nodes in one region. After the first release, a job on two
  * serving nodes continues the training.
+ *
+ * <p>A proxy puts the regions 80, 150 and 220 ms apart. Each region has a node that routes its
+ * users' requests, and two nodes of the serving cluster; remote replicas join and leave. Each
+ * prediction is delayed by 4 ms.
  */
 @Command(
     name = "platform",

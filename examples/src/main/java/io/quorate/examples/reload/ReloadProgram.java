@@ -29,6 +29,10 @@ import picocli.CommandLine.Spec;
 /**
  * Publishes models one after the other to replicas that hear of them badly, on simulated time; then
  * one more replica joins. Equal seeds print equal tables.
+ *
+ * <p>A versioned replica accepts only newer models, and includes the version in its cache keys. A
+ * naive replica loads the model that was announced last and clears its cache, which running
+ * requests then refill with old answers.
  */
 @Command(
     name = "reload",

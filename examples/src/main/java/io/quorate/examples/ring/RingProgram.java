@@ -25,7 +25,12 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Places keys on nodes, adds a node, removes another, and prints moves and balance. */
+/**
+ * Places keys on nodes, adds a node, removes another, and prints moves and balance.
+ *
+ * <p>The strategy {@code SLOTS} balances to within one slot, and {@code MODULO} moves nearly all
+ * keys.
+ */
 @Command(
     name = "ring",
     description = "Shows key movement and load balance as nodes join and leave.",

@@ -27,7 +27,12 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Three replicas through reloads, deaths, overload and a bad version, with figures. */
+/**
+ * Three replicas through reloads, deaths, overload and a bad version, with figures.
+ *
+ * <p>The replicas run behind a balancer, health checks and a guard. Calls of the model are
+ * simulated by delays, so the figures measure only the serving.
+ */
 @Command(
     name = "serving",
     description = "Three model replicas: reloads, a crash, overload, a canary.",

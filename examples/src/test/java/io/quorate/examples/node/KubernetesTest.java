@@ -51,7 +51,10 @@ class KubernetesTest {
     peerPort = Integer.toString(ports[0]);
     httpPort = Integer.toString(ports[1]);
     Path tls = Files.createDirectory(directory.resolve("tls"));
-    OperatingPages.run("examples/manual/operate/kubernetes.md", tls, text -> text);
+    OperatingPages.run(
+        "examples/manual/operate/kubernetes.md",
+        tls,
+        text -> OperatingPages.certificateFunctions() + text);
     Files.setPosixFilePermissions(
         tls.resolve("tls.key"), PosixFilePermissions.fromString("r--r-----"));
   }

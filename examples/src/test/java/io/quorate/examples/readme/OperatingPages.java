@@ -22,6 +22,16 @@ public final class OperatingPages {
     return Readme.ROOT.resolve("examples/operating");
   }
 
+  /** The shell functions with which the page on TLS creates certificates. */
+  public static String certificateFunctions() {
+    String recipe =
+        Readme.read(Readme.ROOT.resolve("examples/manual/security/tls.md"))
+            .blocks()
+            .getFirst()
+            .text();
+    return recipe.substring(0, recipe.indexOf("authority first"));
+  }
+
   /**
    * Runs the blocks of language {@code sh} in one shell, whose child processes end with it.
    *

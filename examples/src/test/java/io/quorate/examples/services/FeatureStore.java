@@ -15,7 +15,14 @@ import java.util.*;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.*;
 
-/** Computes features of customers from their orders: now, and at earlier times for training. */
+/**
+ * Computes features of customers from their orders: now, and at earlier times for training.
+ *
+ * <p>To extend it, watch the backlog through the {@code lag} in {@code bus.topics("orders")}, and
+ * put a {@code StaleCache} in front of the store for predictions while it is down. To train without
+ * the events that arrived after a prediction, filter on {@code timestampMillis()}, the time at
+ * which the topic stored the event. To save space, delete the days that no training reads.
+ */
 final class FeatureStore {
   private static final int WINDOW_DAYS = 7;
 

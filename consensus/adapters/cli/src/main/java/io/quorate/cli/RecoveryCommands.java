@@ -17,7 +17,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The commands for the files of a stopped node, and for the loss of a majority. */
+/**
+ * The commands for the files of a stopped node, and for the loss of a majority.
+ *
+ * <p>{@code inspect} does not read quorum or eventual stores. {@code accept-loss} also works for a
+ * closed component that has lost its majority.
+ */
 final class RecoveryCommands {
   /** The name of the fork that the recovery of a copy begins. */
   private static final String RECOVERED = "recovered";

@@ -26,6 +26,8 @@ import picocli.CommandLine.Parameters;
 /**
  * Compares the replicas of each group at one log index. The index lies ahead of all replicas, and
  * the leader appends empty entries if the writes do not reach it.
+ *
+ * <p>For topics, it compares sizes and positions. It exits with 1 if a replica was left out.
  */
 @Command(
     name = "verify",

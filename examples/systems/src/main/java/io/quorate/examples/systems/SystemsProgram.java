@@ -14,7 +14,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** Runs the recommendation service on real systems, or on this library only. */
+/**
+ * Runs the recommendation service on real systems, or on this library only.
+ *
+ * <p>Without Redis, each region computes its own recommendations. Without Kafka, all regions keep
+ * their current model. Without Cassandra, they recommend from memory or by popularity, and store
+ * nothing.
+ */
 @Command(
     name = "systems",
     description = "Recommends from two regions while one part after the other is killed.",
