@@ -124,6 +124,10 @@ public interface Environment extends AutoCloseable {
    * task that throws is logged and affects no other.
    *
    * <p>Any number of tasks may block. Once 1,024 do, further tasks run on virtual threads.
+   *
+   * <p>If a callback throws, or returns null in place of a required value, only its own call fails.
+   * The metric {@code callbacks_blocked} counts the callbacks that have blocked for 10 s, and the
+   * log has their first stacks.
    */
   default Executor callbackExecutor() {
     return blockingExecutor("callbacks");
@@ -151,13 +155,21 @@ public interface Environment extends AutoCloseable {
   /** Small messages that may be lost, duplicated or reordered: what gossip is made of. */
   Datagrams datagrams();
 
-  /** The files of this node, below its data directory. */
+  /**
+   * The files of this node, below its data directory.
+   *
+   * <p>Only one node can open a directory. If the directory is deleted, moved or replaced, the node
+   * stops acknowledging writes within 10 ms. {@code StorageException.problem()} names the cause of
+   * a failure.
+   */
   Storage storage();
 
   /**
    * A new stream of random numbers for {@code use}. In the simulator it depends on the seed, the node, how
    * often the node was started, and {@code use} alone; in production it is seeded from the system.
    * Not safe for use by several threads.
+   *
+   * <p>Keep the generator: in a simulation, each call restarts the same sequence.
    */
   RandomGenerator random(String use);
 

@@ -182,6 +182,13 @@ public record EnvironmentOptions(
    * <p>A file may name only {@code operators}. Without TLS, clients may then use all data, and can
    * add only themselves as nodes. Without a line {@code members}, a node of a cluster is a member
    * from the start of its addition until 10 s after its removal.
+   *
+   * <p>With TLS, and without a line {@code members} in this file, a process without a {@code
+   * Cluster} treats as members: the nodes of {@code setPeer}, those at the addresses of {@code
+   * withPeers}, the first members of its Raft groups, the replicas of its stores, and processes
+   * with its own certificate. A training master therefore needs a file if it has not named its
+   * workers. Such a process accepts addresses from any certificate of the authority: a false
+   * address can make a member unreachable, but reveals no data.
    */
   public EnvironmentOptions withRights(Path file) {
     return new EnvironmentOptions(
@@ -191,6 +198,8 @@ public record EnvironmentOptions(
   /**
    * Carries the caller's context, such as its MDC or trace, to the callbacks of this node's futures.
    * A {@code Guard} takes the same function.
+   *
+   * <p>Listeners and subscribers get no context.
    *
    * @param context runs on the caller's thread at each call. Its result runs a task within the
    *     captured context, on the current thread, before it returns. Neither may block

@@ -27,6 +27,9 @@ import java.util.stream.Collectors;
  * <p>Count the memory that the data really takes: an object has a header of 16 bytes, and each
  * reference to it takes 4 to 8. Data that can be read again or dropped at any time, such as a
  * cache, has a separate limit. Thread-safe.
+ *
+ * <p>The budget of a real process is 7/16 of its heap. If the heap stays full all the same, the
+ * node closes.
  */
 public final class MemoryBudget {
   private static final long MIB = 1 << 20;

@@ -41,6 +41,14 @@ import java.util.function.Function;
  * when a thread or an action waits for it again. A future cannot see the callers of another future
  * that it completes, as in {@code other.thenCompose(x -> lock.acquire(timeout))}, so use {@link
  * #withLock} there.
+ *
+ * <p>Work that a closing node has asked to stop may still use stores, topics and other locks. Take
+ * inner locks and permits with {@code acquire}, since a closing node may refuse {@code withLock}.
+ * Without a {@code Cluster}, the request to stop comes almost at once.
+ *
+ * <p>{@code completeOnTimeout}, and an interrupt of a thread in {@code Blocking.await}, also end a
+ * request. {@code anyOf} and a minimal completion stage can drop a {@code Held} unnoticed, and the
+ * node then keeps renewing the lock.
  */
 public final class DistributedLock {
   private final ConsistentStore<String, String> store;

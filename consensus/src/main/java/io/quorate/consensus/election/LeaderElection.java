@@ -28,6 +28,10 @@ import java.util.function.Consumer;
  * clock runs more than a tenth faster than another.
  *
  * <p>Safe for use by many threads.
+ *
+ * <p>In a Raft group of its own, each leader, even the first, waits for 1.1 leases before it gets
+ * its token, and the group sends heartbeats even while it is idle. A lease of zero avoids both, but
+ * a deposed leader may then still act while its successor begins.
  */
 public final class LeaderElection implements ClusterNode.Election {
   private static final Duration MIN_LEASE = Duration.ofMillis(100);

@@ -40,6 +40,19 @@ import java.util.function.UnaryOperator;
  * had no effect and never will) or an {@link IndeterminateException} (it may take effect, at most
  * once).
  *
+ * <p>A leader whose disk is full or whose state machine hangs transfers its leadership. If most
+ * nodes are full, reads and the deletions of a {@code ShrinkableStateMachine} continue, as do the
+ * acknowledgements of topics. If a member cannot reach the leader for about 7 s, the leadership
+ * moves to a voter that it can reach, and {@code doctor} names the broken link. If no voter reaches
+ * all members, some members stay unavailable.
+ *
+ * <p>A node with an old copy of its directory normally catches up before it votes. It cannot detect
+ * a snapshot of its whole machine, or a copy from before a change of members that can still reach
+ * the former members.
+ *
+ * <p>To set the options of one group in a {@code Cluster}, open it without members through {@code
+ * cluster.raft().group(name)}, and pass it to {@code cluster.follow}.
+ *
  * @param <C> commands
  * @param <R> results
  * @param <M> the state machine

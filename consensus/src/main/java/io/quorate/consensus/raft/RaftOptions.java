@@ -75,7 +75,12 @@ public record RaftOptions(
     }
   }
 
-  /** Durable; 300 ms to an election, 5 s to a failure, commands of 1 MiB, 64 MiB of log. */
+  /**
+   * Durable; 300 ms to an election, 5 s to a failure, commands of 1 MiB, 64 MiB of log.
+   *
+   * <p>A command has at most 2 MiB. Up to 32 MiB of commands may wait, and sessions expire
+   * after an hour. Snapshots come earlier if all logs together grow too long.
+   */
   public static RaftOptions defaults() {
     return new RaftOptions(
         true,

@@ -3,7 +3,13 @@ package io.quorate.consensus.raft;
 import io.quorate.core.argument.DurationClamp;
 import java.time.Duration;
 
-/** The required freshness of a read. */
+/**
+ * The required freshness of a read.
+ *
+ * <p>On a user's state machine, a majority of the machines must answer a linearizable read. With a
+ * node down, one long query therefore delays these reads on all nodes. After a command has thrown,
+ * reads with a lease wait for the comparison too.
+ */
 public sealed interface Read {
   /**
    * Sees everything that was acknowledged before the read began. Costs a round trip to a majority,

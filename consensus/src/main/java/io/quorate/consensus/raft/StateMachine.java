@@ -27,6 +27,21 @@ import java.util.OptionalLong;
  * <p>A node refuses to open a store's data as topics, but cannot tell users' state machines apart.
  * A node without data accepts any kind.
  *
+ * <p>A replica that differs logs an error, fails {@code /ready} and transfers its leadership. It
+ * learns of the difference about one round trip later, or when a tie or a partition ends. If two
+ * replicas disagree while the third is down, the answers that wait fail, and {@code /health},
+ * {@code doctor} and the log report the tie. Start or replace the third node, with the code whose
+ * outcome should count. Only the leader's callers get the original exception as the cause of their
+ * failure.
+ *
+ * <p>A machine that keeps its state in its own database, and skips the indexes that it has applied,
+ * does not throw again in a replay. It would count as diverged, so it must return its rejections as
+ * results.
+ *
+ * <p>The name of the class is not stored, so it may change. If the first format of its snapshots
+ * has no version, begin the second with a value that the first cannot begin with, such as a
+ * negative count. Equal states must give equal snapshots, which {@code quorate verify} compares.
+ *
  * @param <C> commands
  * @param <R> results
  */

@@ -6,6 +6,13 @@ import java.util.Optional;
 /**
  * The layout of a {@link ShardedStore}, which never changes.
  *
+ * <p>The options of the node that forms the store apply to all nodes. A key may have a third of
+ * Raft's {@code maxCommandBytes}. Several nodes may join at once.
+ *
+ * <p>Without a {@code Cluster}, a backup of directories must include the store that holds the
+ * layout. If that store is restored, running nodes write their newer layout back. If all nodes were
+ * stopped, the shards move to the restored layout.
+ *
  * @param shards the number of shards, a power of two from 2 to {@value #MAX_SHARDS}. Each shard is
  *     a Raft group, whose data has to fit on each of its nodes
  * @param replicas the number of nodes that store each shard, 1 to 7. With three, one may fail.

@@ -12,6 +12,17 @@ import java.util.concurrent.CompletableFuture;
  * Reads and writes any keys of a {@link ShardedStore} as if no other operation took place at the
  * same time. Nothing is written before the function of the transaction has returned. Thread-safe.
  *
+ * <p>In a transaction over several shards, the keys and values of each shard must fit into Raft's
+ * {@code maxCommandBytes}, with each key's size counted three times. The keys of all shards
+ * together must fit into the same size. A function that takes more than two seconds does not commit
+ * while other operations keep changing its keys. A value may expire between its read and the
+ * commit.
+ *
+ * <p>One of the shards records whether the transaction commits. While that shard has no quorum, the
+ * keys that the transaction has locked in other shards cannot be read or written. If the caller
+ * dies, the shards complete or undo its transaction within about three seconds. No such transaction
+ * can begin while one of its shards is out of memory or disk space.
+ *
  * @see ShardedStore#transact
  */
 public final class ShardTransaction<K, V> {

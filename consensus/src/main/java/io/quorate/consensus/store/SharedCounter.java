@@ -28,6 +28,8 @@ import java.util.concurrent.CompletionException;
  * <p>Additions of one process are collected while earlier ones are in progress, and share a
  * command. Each addition is applied at most once: if a future fails with {@link
  * io.quorate.core.IndeterminateException}, the addition may have been applied. Thread-safe.
+ *
+ * <p>An addition that would overflow changes nothing.
  */
 public final class SharedCounter {
   private static final Duration TIMEOUT = Duration.ofSeconds(5);

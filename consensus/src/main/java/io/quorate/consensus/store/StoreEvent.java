@@ -2,7 +2,11 @@ package io.quorate.consensus.store;
 
 import java.util.Map;
 
-/** An event that a watcher receives. */
+/**
+ * An event that a watcher receives.
+ *
+ * <p>All events of one transaction have the same version.
+ */
 public sealed interface StoreEvent<K, V> {
   /**
    * Puts the new value into {@code copy}, or removes a deleted or unreadable one. A gap changes

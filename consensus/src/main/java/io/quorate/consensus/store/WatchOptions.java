@@ -77,6 +77,8 @@ public record WatchOptions<K>(
    * each key that has vanished, and by the present values again. The values must fit into the
    * result of one scan, or the watch fails.
    *
+   * <p>The watch keeps the keys in memory.
+   *
    * @since 0.4.0
    */
   public WatchOptions<K> withPresentValues() {

@@ -48,6 +48,12 @@ import org.slf4j.LoggerFactory;
  * log. An idle group frees the files of deleted messages within a minute if that frees much space.
  * If the sync of such a file fails, the member stops, and its next start restores the messages from
  * its log.
+ *
+ * <p>Messages move to files beyond 64 MiB for all topics; compacted topics stay in the heap. After
+ * {@code delete} or {@code change}, the next snapshot frees the files, and publishing resumes. On a
+ * slow disk, publishing may wait for up to 10 s during a snapshot, and is then refused. {@code
+ * TopicsOptions} can raise the size of a message to 2 MiB. In a {@code Cluster}, pass them to
+ * {@code ClusterOptions.withTopics}.
  */
 public final class ReplicatedTopics extends TopicsBus {
   private static final Logger log = LoggerFactory.getLogger(ReplicatedTopics.class);

@@ -179,7 +179,7 @@ class ReplicatedTopicsTest {
             Path.of("src/test/java/io/quorate/consensus/topic/ModelUpdatesExample.java"));
     String shown = source.substring(source.indexOf("final class")).strip();
 
-    assertThat(Files.readString(Path.of("../examples/manual/build/consensus.md"))).contains(shown);
+    assertThat(Files.readString(Path.of("../examples/manual/build/topics.md"))).contains(shown);
   }
 
   @Tag("slow")

@@ -24,6 +24,19 @@ import java.util.concurrent.CompletableFuture;
  * <p>With the built-in transport, a restarted node also tries the addresses that are stored in its
  * data directory. The address of a crashed node is dropped after three hours. Slow DNS delays only
  * the connections to that name.
+ *
+ * <p>Another implementation must also bound its queues. An environment that returns the transport
+ * of another one must forward all methods to it, or the cluster refuses it. Open further components
+ * on the cluster or on {@code cluster.environment()}, since only those enforce access control and
+ * refuse other clusters.
+ *
+ * <p>A node that returns at another IP address is found within a second. If its peers know it by a
+ * host name, the JVM's DNS cache adds up to 30 s; {@code -Dsun.net.inetaddr.ttl=2} shortens that.
+ *
+ * <p>The built-in transport uses native epoll if {@code netty-transport-native-epoll} is present in
+ * the same version as the other Netty jars, and otherwise NIO. On the module path, epoll also needs
+ * {@code --add-modules} with {@code io.netty.transport.classes.epoll} and {@code
+ * io.netty.transport.epoll.linux.x86_64}.
  */
 public interface Transport {
   /** The node whose messages this transport carries. */

@@ -95,7 +95,12 @@ public record TransportOptions(
         listen, security, limits, timeouts, Optional.of(peers), advertise, wire);
   }
 
-  /** Tells other nodes to reach this one at {@code host}: for machines with several networks. */
+  /**
+   * Tells other nodes to reach this one at {@code host}: for machines with several networks.
+   *
+   * <p>By default, a node that listens on all addresses advertises the one from which it reaches
+   * the others, and avoids virtual bridges such as {@code docker0}.
+   */
   public TransportOptions withAdvertise(String host) {
     return new TransportOptions(listen, security, limits, timeouts, peers, Optional.of(host), wire);
   }

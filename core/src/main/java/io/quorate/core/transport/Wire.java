@@ -17,6 +17,15 @@ import java.nio.channels.ByteChannel;
  * <p>Implementations must be thread-safe. Their methods may block, and {@code WireConformance} in
  * the test kit checks them.
  *
+ * <p>A connection need not keep the boundaries of frames. A write must block while the peer does
+ * not read. No connection is used on an event loop. A client whose wire cannot listen only dials.
+ * The probe {@code /live} fails after 10 s without a server.
+ *
+ * <p>Each connection takes up to two threads and 128 KiB of buffers, and a node has two connections
+ * to each peer. All incoming connections count as one address for {@code maxHandshakesPerAddress}.
+ * {@code Membership} still gossips over UDP. The command line connects over TCP only, so use {@code
+ * Admin} for reports and actions.
+ *
  * @since 0.2.0
  */
 public interface Wire {

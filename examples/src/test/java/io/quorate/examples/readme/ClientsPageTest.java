@@ -9,6 +9,8 @@ import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.transport.TlsOptions;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
@@ -52,10 +54,12 @@ class ClientsPageTest {
     try (Cluster cluster = Cluster.open(node, ClusterOptions.of("n1", "n1=" + address));
         URLClassLoader loader = new URLClassLoader(classes, getClass().getClassLoader())) {
       cluster.ready().join();
-      loader
-          .loadClass("Web")
-          .getMethod("main", String[].class)
-          .invoke(null, (Object) new String[] {address, directory.toString()});
+      Class<?> web = loader.loadClass("Web");
+      Constructor<?> constructor = web.getDeclaredConstructor();
+      Method main = web.getDeclaredMethod("main", String[].class);
+      constructor.setAccessible(true);
+      main.setAccessible(true);
+      main.invoke(constructor.newInstance(), (Object) new String[] {address, directory.toString()});
 
       assertThat(
               cluster

@@ -85,7 +85,7 @@ class ReadmeSnippetsTest {
 
   @Test
   void a_snippet_that_its_named_test_does_not_run_is_noticed() {
-    Readme page = Readme.read(Readme.ROOT.resolve("examples/manual/build/consensus.md"));
+    Readme page = Readme.read(Readme.ROOT.resolve("examples/manual/build/raft.md"));
     Block block = new Block(page, 1, "java", "run by: ProcessTest", "class Unused {}\n");
     assertThatThrownBy(() -> compileAndRun(block)).hasMessageContaining("ProcessTest");
   }

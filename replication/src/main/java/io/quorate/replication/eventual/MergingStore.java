@@ -27,6 +27,8 @@ import java.util.function.BiConsumer;
  *
  * <p>Threads, futures and failures as with {@link EventualStore}. A change whose outcome is not known
  * must not be repeated unless repeating it does no harm: a counter would count twice.
+ *
+ * <p>If the codec or the merge function throws or blocks, only its own operation fails.
  */
 public interface MergingStore<K, V> extends Lifecycle {
   /**

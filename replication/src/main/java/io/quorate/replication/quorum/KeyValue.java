@@ -35,6 +35,8 @@ import java.util.function.Function;
  *
  * <p>A store rejects an unsupported {@link Consistency} with an {@link IllegalArgumentException}.
  * Methods without options use the store's own default.
+ *
+ * <p>{@code KeyValueConformance} in {@code quorate-replication-testkit} tests an implementation.
  */
 public interface KeyValue<K, V> extends AutoCloseable {
   /**

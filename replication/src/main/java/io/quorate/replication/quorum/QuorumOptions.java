@@ -42,6 +42,8 @@ public record QuorumOptions(
   /**
    * Bounds.
    *
+   * <p>A value must also fit into one message of the transport, which has 4 MiB by default.
+   *
    * @param maxOperations operations that one node coordinates at a time; more are refused
    * @param maxValueBytes length of a value
    * @param maxHints writes kept for replicas that could not be reached; more are left to repair
@@ -116,6 +118,8 @@ public record QuorumOptions(
    *
    * <p>With an unchanged setting, a restarted node serves at once, and reads its keys in the
    * background before it syncs with other replicas.
+   *
+   * <p>With keys on disk, a key that was not used recently needs one more disk read.
    */
   public QuorumOptions withOnDisk(boolean onDisk) {
     return withLocal(local.withOnDisk(onDisk));

@@ -41,6 +41,22 @@ import java.util.function.Consumer;
  *
  * <p>An overloaded store refuses calls that cannot wait, at the latest at {@code maxOperations} or
  * when the values in flight take a quarter of the heap.
+ *
+ * <p>A call on an event loop of Netty never blocks, unless that Netty is shaded. If a codec or
+ * visitor throws or blocks, only its own operation fails.
+ *
+ * <p>A node with an empty disk or an old copy serves no quorum requests until it has synced. A dead
+ * node delays a change of the placement by a minute at most. A node that returns later hands off
+ * its writes, except those that are older than a deletion whose tombstone is gone.
+ *
+ * <p>A full disk refuses puts. A node with more than 512 MiB of values keeps about 260 MiB free,
+ * and with keys on disk 128 bytes for each key, so that deletions continue. Repeat a refused
+ * deletion after a pause.
+ *
+ * <p>For hundreds of nodes, choose the placement yourself: bootstrap a {@code PlacementRegister}
+ * with {@code form(Placement.of(SlotTable.of(members, options)))}, and pass it to {@code open}. To
+ * move a store to a {@code Cluster}, open it with the same options and register, and with its
+ * former name.
  */
 public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
   /**

@@ -15,6 +15,8 @@ class ReadmeTest {
 
     Codec<Order> orders = JsonCodec.of(Order.class);
     Order order = new Order("ada", Instant.EPOCH, List.of("tea"));
-    assertThat(orders.decode(orders.encode(order))).isEqualTo(order);
+    Order copy = orders.decode(orders.encode(order));
+
+    assertThat(copy).isEqualTo(order);
   }
 }

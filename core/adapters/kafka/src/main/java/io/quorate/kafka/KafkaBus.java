@@ -70,6 +70,24 @@ import org.slf4j.LoggerFactory;
  * partition without a leader delays no other partition: subscribers skip it, and {@code topics}
  * reports it as empty. Before too many messages are pending, publishing slows its caller down by up
  * to 10 ms, but never an event loop of the node or of Netty.
+ *
+ * <p>{@code createGroup} is refused for a topic that is new to a group with members. Added
+ * partitions are read from their beginning. Messages without a key stay with the owner of their
+ * partition. A subscriber may work for longer than {@code max.poll.interval.ms}. Messages that wait
+ * for a retry count against {@code maxUnsettled}, which does not grow. The default dead-letter
+ * topic has no retention limit, and only a pattern that begins with {@code quorate-failed.} shows
+ * it.
+ *
+ * <p>Keys and headers are text in UTF-8. For binary ones, read Kafka's record with {@code record},
+ * and publish with the producer. Ordering, compaction and dead letters use the original bytes.
+ *
+ * <p>A new topic gets three replicas, or one on each broker if there are fewer; brokers that are
+ * down count too. A {@code default.replication.factor} above 1 takes precedence. With three or more
+ * replicas, the topic gets {@code min.insync.replicas=2}, unless the brokers require more. The bus
+ * also shows the topics that other applications create.
+ *
+ * <p>During an outage, messages that the producer has not taken within the bus's timeout are
+ * refused. Subscriptions continue after outages and authorization failures, and log the cause once.
  */
 public final class KafkaBus implements MessageBus {
   private static final Logger log = LoggerFactory.getLogger(KafkaBus.class);

@@ -19,6 +19,19 @@ import org.slf4j.LoggerFactory;
  * auto.offset.reset=earliest}, and {@code fetch.max.wait.ms=20} so that they do not wait for {@code
  * fetch.min.bytes}.
  *
+ * <p>The bus overrides these settings of its consumers, and leaves all others to the application.
+ * {@code group.id} is {@code PREFIX.GROUP}. {@code enable.auto.commit=false} lets it commit only
+ * acknowledged messages, {@code auto.offset.reset=none} reports deleted messages as a gap, and
+ * {@code isolation.level=read_committed} skips aborted transactions. {@code
+ * allow.auto.create.topics=false} keeps a deleted topic deleted, and {@code
+ * metadata.max.age.ms=5000} finds new topics and partitions within seconds.
+ *
+ * <p>Unless {@code group.protocol} is {@code consumer}, the bus also sets {@code
+ * heartbeat.interval.ms=500}, so that rebalances end sooner, and the {@code
+ * CooperativeStickyAssignor}, so that members keep their partitions. Consumers that do not allow
+ * this assignor cannot join the group. The adapter is tested with both protocols. Publishing,
+ * subscribing, {@code topics} and {@code close} were also tried with {@code kafka-clients} 3.9.1.
+ *
  * @param admin closed by the application, after the bus
  * @param producer closed by the application, after the bus. With {@code acks=all}, Kafka's default,
  *     acknowledged messages survive the loss of a broker

@@ -46,6 +46,9 @@ import java.util.random.RandomGenerator;
  * <p>An exception that a task lets escape fails the run, and so does a violated {@link Invariant};
  * {@link SimulationFailure} says when and by which seed.
  *
+ * <p>Simulated nodes find each other without addresses. Their clocks run at slightly different
+ * speeds, as real ones do.
+ *
  * @see <a href="https://apple.github.io/foundationdb/testing.html">FoundationDB, simulation</a>
  */
 public final class Simulation implements AutoCloseable {

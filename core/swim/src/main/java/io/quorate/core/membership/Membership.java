@@ -16,6 +16,9 @@ import java.util.concurrent.Executor;
  *
  * <p>Members tell each other where their transports are, so that {@link
  * io.quorate.core.transport.Transport} finds each of them, also when it comes back elsewhere.
+ *
+ * <p>Metadata is limited to 512 bytes. A crashed member rejoins through the members that remember
+ * it, even if its seeds are gone.
  */
 public interface Membership extends Lifecycle {
   /** Joins the cluster. Returns at once; see {@link #ready}. */

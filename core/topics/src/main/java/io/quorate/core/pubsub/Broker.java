@@ -13,6 +13,10 @@ import java.util.concurrent.CompletableFuture;
 /**
  * Stores the topics of a {@link MessageBus}, in this process or on other nodes. Applications do not
  * implement this interface. Thread-safe.
+ *
+ * <p>The brokers that this interface opens keep all messages in the heap, and refuse new ones while
+ * the {@code MemoryBudget} is full. A durable broker also keeps room for a snapshot on its disk. A
+ * remote broker accepts messages up to the frame size of the transport.
  */
 public interface Broker extends AutoCloseable {
   /**

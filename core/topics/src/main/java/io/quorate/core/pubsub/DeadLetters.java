@@ -9,6 +9,11 @@ import java.util.TreeSet;
 /**
  * Finds the dead letters of a topic: the messages that a group could not handle.
  *
+ * <p>A dead-letter topic must accept messages as large as those of its source. If a letter cannot
+ * be stored, the message stays in its topic. A read-only subscriber receives {@code
+ * onGap(GIVEN_UP)} instead of writing a letter. Without the command line, read the letters, and
+ * then delete their topic.
+ *
  * @since 0.4.0
  */
 public final class DeadLetters {

@@ -249,6 +249,10 @@ public final class Message {
    * the messages whose keys belong to it. If the clock is reset, the broker follows within about a
    * second.
    *
+   * <p>The retention of the message starts with its delivery. With {@code DROP_OLDEST}, the first
+   * messages are dropped if more are due at once than the partition holds. Replicated topics use
+   * the median of the members' clocks, and need two clocks if there are several voters.
+   *
    * @param time up to the year 9999; rounded up to a millisecond
    */
   public Message withDeliverAt(Instant time) {

@@ -21,6 +21,8 @@ import java.util.concurrent.CompletableFuture;
  * on the {@linkplain Environment#callbackExecutor callback executor}, and may block. Futures fail
  * with {@link io.quorate.core.RefusedException}, which has had no effect, or with {@link
  * io.quorate.core.IndeterminateException}.
+ *
+ * <p>{@code RealBusConformance} in {@code quorate-testkit} tests an implementation.
  */
 public interface MessageBus extends Lifecycle {
   /**
@@ -70,6 +72,11 @@ public interface MessageBus extends Lifecycle {
 
   /**
    * Publishes {@code message}. Messages of one bus to one topic are stored in the order published.
+   *
+   * <p>The futures of one topic complete in publishing order, unless a message is refused before it
+   * is sent. {@code DEDUP} topics, scheduled messages, and brokers other than replicated topics
+   * send only one batch in each round trip. Over a long distance, spread such messages over several
+   * topics or buses. Messages without a key have an order only in a topic with one partition.
    *
    * @return where it is stored; fails as refused if there is no such topic, the message is too
    *     large, the topic is full, or too much waits to be published already
@@ -126,6 +133,9 @@ public interface MessageBus extends Lifecycle {
    *
    * <p>A bus without subscriptions closes its session after a pause of about {@link
    * BusOptions#timeout}. With a remote broker, its next request then takes about twice as long.
+   *
+   * <p>Use a {@code DURABLE} topic. On a {@code MEMORY} topic, a closing member of a group drops
+   * requests, which then time out.
    *
    * @return the answer; fails with {@link NoListenerException} if the topic has no subscriber, and
    *     as indeterminate if no answer comes within {@code deadline} of this call. A request that

@@ -15,6 +15,10 @@ import java.util.Optional;
  * member returns messages without a key that have waited for a second. On a {@link
  * TopicKind#MEMORY} topic, such a message goes to the owner of its partition.
  *
+ * <p>On replicated topics, the default of 256 credits grows for a fast subscriber, to 8,192 small
+ * messages or about 4 MiB. Any other number is fixed. A crash repeats the messages that were not
+ * settled.
+ *
  * @param group whose members share the partitions, and whose position the broker keeps, also while
  *     there is no member; empty for a subscriber that gets all by itself, as long as it is there
  * @param start where it begins, unless its group exists already

@@ -6,6 +6,19 @@ import java.util.SortedSet;
  * Handles the messages of one subscription. Called by one thread at a time, in the order of each
  * key; it may block, which holds up this subscription and no other. With {@link
  * SubscribeOptions#withConcurrency}, several threads call it at once, for different keys.
+ *
+ * <p>If a member dies or outlasts its lease, only the message that it was handling counts as
+ * failed, and its late acknowledgements fail with {@code FencedException}. A member that fails
+ * every message is suspended for up to a minute, unless it is the last of its group. Messages that
+ * have lost their subscriber twice run one at a time in each process, so that a crash makes no dead
+ * letter of another message.
+ *
+ * <p>After the handling limit, a message is delivered again, and the hung call no longer counts
+ * against the concurrency. Its result is ignored. A message that hangs twice in one subscription
+ * waits there until one of these calls ends.
+ *
+ * <p>The log shows each class of exception once a minute, with its stack trace and group, and up to
+ * 100 dead letters a minute. A restart of a broker in memory causes {@code onGap(BROKER_LOST)}.
  */
 @FunctionalInterface
 public interface Subscriber {

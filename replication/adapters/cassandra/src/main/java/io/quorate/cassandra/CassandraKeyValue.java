@@ -58,6 +58,15 @@ import java.util.function.BiConsumer;
  * <p>The caller builds the session, with its nodes, credentials and pools, and closes it. Futures
  * complete on the driver's threads, so dependent actions must not block. Writes are marked as
  * idempotent, so that the driver's retry policy may repeat them. Thread-safe.
+ *
+ * <p>{@code forEach} and {@code count} wait for up to two minutes for a server that restarts.
+ * Cancelling their future ends the scan. Waiting for another call on a thread of the driver throws
+ * an {@code IllegalStateException}. {@code LOCAL_QUORUM} covers the session's data centre, and the
+ * other levels all data centres.
+ *
+ * <p>All tables of a session together use at most half of {@code
+ * advanced.connection.max-requests-per-connection}, or of {@code
+ * advanced.throttler.max-concurrent-requests} if that is less.
  */
 public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
   /** A name in CQL; quotes preserve its case. */

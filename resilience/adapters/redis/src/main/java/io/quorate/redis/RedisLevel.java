@@ -25,6 +25,14 @@ import java.util.function.Function;
  * DisconnectedBehavior}); otherwise old commands reach Redis after it reconnects. A value that
  * cannot be decoded counts as absent.
  *
+ * <p>A write is one {@code SET}, and a read is one script. Failed changes are repeated as removals.
+ * If more than 100,000 keys wait for that, the cache logs a warning, and ignores Redis until all
+ * values of that time have expired.
+ *
+ * <p>Use a key codec with UTF-8: keys that the codec cannot represent are cached in memory only.
+ * Give a cache with a slow decoder a connection of its own. In a Redis Cluster, a miss on a failed
+ * node waits for the whole time limit of the second level.
+ *
  * @param <V> the type of values, never null
  */
 public final class RedisLevel<V> implements SecondLevel<String, V> {
