@@ -40,6 +40,7 @@ jobs:
           - parts: build python adapters
           - parts: build alone benchmarks
           - parts: compatibility
+          - parts: site
     steps:
       - uses: actions/checkout@v7
         with:
@@ -52,6 +53,10 @@ jobs:
             17
             25
           cache: maven
+      - uses: actions/setup-node@v6
+        if: matrix.parts == 'site'
+        with:
+          node-version: 26
       - name: Use the Maven of releases
         run: |
           .mvn/mvnw --batch-mode --version | sed -n 's#^Maven home: \(.*\)#\1/bin#p' >> "$GITHUB_PATH"
