@@ -46,4 +46,15 @@ public abstract sealed class RowOptimizer permits RowSgd, RowAdagrad, RowAdam {
   public static RowOptimizer adam(double rate) {
     return new RowAdam(rate);
   }
+
+  /** Equal for the same rule and rate, so that two descriptions of one table are equal. */
+  @Override
+  public final boolean equals(Object other) {
+    return other instanceof RowOptimizer that && getClass() == that.getClass() && rate == that.rate;
+  }
+
+  @Override
+  public final int hashCode() {
+    return toString().hashCode();
+  }
 }

@@ -47,6 +47,17 @@ class RowOptimizerTest {
   }
 
   @Test
+  void two_descriptions_of_one_table_are_equal() {
+    ParameterTable items = ParameterTable.of("items", 2);
+
+    assertThat(ParameterTable.of("items", 2))
+        .isEqualTo(items)
+        .hasSameHashCodeAs(items)
+        .isNotEqualTo(items.withOptimizer(RowOptimizer.adagrad(0.1)))
+        .isNotEqualTo(items.withOptimizer(RowOptimizer.sgd(0.05)));
+  }
+
+  @Test
   void sgd_has_the_bits_of_dense_parameters() {
     compare(RowOptimizer.sgd(0.1), Optimizer.sgd(0.1), 0);
   }
