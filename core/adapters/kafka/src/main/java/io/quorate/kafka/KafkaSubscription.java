@@ -26,6 +26,7 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.NoOffsetForPartitionException;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
+import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.InterruptException;
@@ -204,7 +205,7 @@ final class KafkaSubscription implements Subscription {
     // Kafka would skip deleted messages; the bus reports them as a gap.
     settings.put("auto.offset.reset", "none");
     // Kafka would deliver the messages of aborted transactions.
-    settings.put("isolation.level", "read_committed");
+    settings.put("isolation.level", IsolationLevel.READ_COMMITTED.toString());
     settings.put("metadata.max.age.ms", METADATA_MILLIS);
     // Otherwise a topic that an operator deletes is created again by its subscribers.
     settings.put("allow.auto.create.topics", "false");
