@@ -66,8 +66,7 @@ final class TlsContexts {
 
   /** The end of the validity of the certificate in use; empty without TLS. */
   Optional<Instant> expiry() {
-    return Optional.ofNullable(reloader)
-        .map(its -> its.current().files().chain().get(0).getNotAfter().toInstant());
+    return Optional.ofNullable(reloader).map(its -> its.current().files().expiry());
   }
 
   /** The reason why this node's certificate cannot be used today; empty if there is none. */

@@ -14,11 +14,16 @@ import java.security.Signature;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Comparator;
+import java.util.Date;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
@@ -115,6 +120,23 @@ public record TlsFiles(
           + chain.get(0).getNotAfter().toInstant()
           + "; renew it or check the clock";
     }
+  }
+
+  /**
+   * The time at which any certificate of the chain, or its authority, expires. Other authorities do
+   * not count, since a file may keep a former one during a rotation.
+   */
+  Instant expiry() {
+    Optional<Date> authority =
+        authorities.stream()
+            .filter(each ->
+                each.getSubjectX500Principal().equals(chain.getLast().getIssuerX500Principal()))
+            .map(X509Certificate::getNotAfter)
+            .max(Comparator.naturalOrder());
+    return Stream.concat(chain.stream().map(X509Certificate::getNotAfter), authority.stream())
+        .map(Date::toInstant)
+        .min(Comparator.naturalOrder())
+        .orElseThrow();
   }
 
   /** The reason why a peer with the same authorities would refuse {@code node}; empty if none. */
