@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
  * NAME        the local day and time of the last run that has ended
  * NAME/LOCAL  the instant of the run with that local day and time; expires after three days
  * NAME/new    the first value of NAME, which stands for no run
+ * NAME/result "failed" or "completed", a blank, and the end of the last run in ms since 1970
  * </pre>
  *
  * <p>The instant places a run that had another zone. Its key also outlasts the restore of a backup
@@ -27,6 +28,20 @@ final class DailyHistory {
 
   /** After this time, a later run is due in every zone. */
   private static final Duration RUN_TTL = Duration.ofDays(3);
+
+  private static final String RESULT = "/result";
+
+  /** The end of a run. */
+  record Result(boolean failed, long endedMillis) {
+    private static Result parse(String text) {
+      String[] words = text.split(" ", -1);
+      return new Result(words[0].equals("failed"), Long.parseLong(words[1]));
+    }
+
+    private String text() {
+      return (failed ? "failed " : "completed ") + endedMillis;
+    }
+  }
 
   private final ConsistentStore<String, String> store;
   private final String name;
@@ -73,8 +88,13 @@ final class DailyHistory {
   }
 
   /** Records that the run of {@code due} has ended. */
-  CompletableFuture<Transaction.Outcome> record(LocalDateTime due) {
-    return write(store.transaction(), due);
+  CompletableFuture<Transaction.Outcome> record(LocalDateTime due, Result result) {
+    return write(store.transaction().put(name + RESULT, result.text()), due);
+  }
+
+  /** The result of the last run; empty if none has recorded one. */
+  CompletableFuture<Optional<Result>> result() {
+    return store.get(name + RESULT).thenApply(found -> found.map(its -> Result.parse(its.value())));
   }
 
   /** Records that a new job needs no run for {@code due}; does nothing if the job is not new. */

@@ -58,7 +58,10 @@ final class DailyJob implements Registration {
   private final LocalTime time;
   private final ZoneId zone;
   private final Consumer<? super DailyRun> job;
-  private volatile Report lastRun = Report.EMPTY;
+
+  /** The last run of this process, or the last recorded one before it joined; initially null. */
+  private volatile DailyHistory.Result lastRun;
+
   private final Metrics.Counter completed;
   private final Metrics.Counter failures;
   private final Metrics.Counter overruns;
@@ -237,7 +240,19 @@ final class DailyJob implements Registration {
 
   private void settle(Optional<LocalDateTime> last, LocalDateTime due) {
     failing = false;
-    if (last.isPresent()) {
+    if (last.isPresent() && settled == null) {
+      // The process that has had the last run may be this one, before a restart.
+      scope.then(
+          history.result(),
+          (result, error) -> {
+            if (error == null) {
+              lastRun = result.orElse(null);
+              settled = due;
+            }
+            next(error);
+          });
+      return;
+    } else if (last.isPresent()) {
       settled = due;
       look();
       return;
@@ -305,11 +320,15 @@ final class DailyJob implements Registration {
   }
 
   private void noteRun(boolean failed) {
-    lastRun = Report.of("endedMillis", environment.clock().wallMillis()).with("failed", failed);
+    lastRun = new DailyHistory.Result(failed, environment.clock().wallMillis());
   }
 
   Report report() {
-    return Report.of("job", name).with(lastRun);
+    DailyHistory.Result last = lastRun;
+    Report report = Report.of("job", name);
+    return last == null
+        ? report
+        : report.with("endedMillis", last.endedMillis()).with("failed", last.failed());
   }
 
   /** A failed run has ended, unless the shutdown may have broken it by closing its resources. */
@@ -370,7 +389,7 @@ final class DailyJob implements Registration {
   private void end(LocalDateTime due) {
     settled = due;
     scope.then(
-        history.record(due),
+        history.record(due, lastRun),
         (version, error) -> {
           if (error != null && !FinalFailureClassifier.isFinal(error)) {
             later(RETRY, () -> end(due));

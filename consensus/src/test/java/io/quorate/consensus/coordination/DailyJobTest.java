@@ -7,6 +7,8 @@ import io.quorate.core.Environment;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
@@ -380,6 +382,23 @@ class DailyJobTest extends SimCluster<Coordination> {
     pass("2026-12-21T02:58");
 
     assertThat(metrics()).contains("daily_job_runs_total{job=\"reindex\",result=\"failed\"} 1");
+  }
+
+  @Test
+  void the_failure_of_a_run_is_still_reported_after_a_restart() {
+    job =
+        run -> {
+          runs.add("begun");
+          throw new IllegalStateException("the database is down");
+        };
+    startAt("2026-12-21T02:55");
+    pass("2026-12-21T02:58");
+    restartAllAt("2026-12-21T12:00");
+
+    Report node =
+        simulation.await(Admin.of(nodes.getFirst().environment()).report(), Duration.ofSeconds(10));
+    assertThat(node.toString()).containsPattern("failed\\W+true");
+    assertThat(runs).hasSize(1);
   }
 
   @Test
