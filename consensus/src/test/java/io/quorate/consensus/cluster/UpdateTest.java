@@ -8,6 +8,7 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -198,6 +199,19 @@ class UpdateTest {
     assertThat(calls).allMatch(CompletableFuture::isDone);
     assertThat(calls.getFirst().join()).isPresent();
     assertThat(calls.subList(1, 200)).allMatch(call -> call.join().isEmpty());
+  }
+
+  @Test
+  void an_update_is_refused_while_its_process_registers_the_key() {
+    ConsistentStore<String, Long> prices = nodes.prices("a");
+    Registration offer = prices.register("offer", 1L, Duration.ofSeconds(30));
+    nodes.pass(2);
+
+    assertThatThrownBy(() -> nodes.await(nodes.prices("a").update("offer", _ -> 2L)))
+        .hasMessageContaining("register the new value");
+    offer.close();
+    nodes.pass(2);
+    assertThat(nodes.await(prices.update("offer", _ -> 2L)).value()).isEqualTo(2);
   }
 
   @Test
