@@ -1,10 +1,11 @@
 // The navigation has one section for each folder of the manual. Its pages have the order of the manual's index.
 import { globSync, readFileSync } from "node:fs";
 
-const index = readFileSync("docs/README.md", "utf8");
+// The numbered paths for first readers have an order of their own.
+const index = readFileSync("docs/README.md", "utf8").replaceAll(/^(\d+\.| {2}) .*/gm, "");
 
 function position(page: string): number {
-  const found = index.lastIndexOf(`](${page})`);
+  const found = index.indexOf(`](${page})`);
   if (found < 0) {
     throw new Error(`examples/manual/README.md must link to ${page}`);
   }
