@@ -91,7 +91,7 @@ final class OutageScenario {
         scene(part.name() + " is killed");
         part.restart();
       }
-      await("all regions take their clients", selector::isSettled);
+      awaitState("all regions take their clients", selector::isSettled);
       scene("all restored");
       return isNothingLost() && complete;
     } finally {
@@ -162,8 +162,8 @@ final class OutageScenario {
     }
     out.printf("%n%d visits were acknowledged, %d of them are lost.%n", acknowledged.size(), lost);
     RecommendationModel last = train(histories.size());
-    await("a model is acknowledged", () -> publish(last));
-    await(
+    awaitState("a model is acknowledged", () -> publish(last));
+    awaitState(
         "all regions have the newest model",
         () -> regions.stream().allMatch(each -> each.modelVersion() >= acknowledgedVersion));
     out.printf("All regions have model %d, the last one acknowledged.%n", acknowledgedVersion);
@@ -196,7 +196,8 @@ final class OutageScenario {
     return checksum.getValue();
   }
 
-  private static void await(String what, BooleanSupplier condition) throws InterruptedException {
+  private static void awaitState(String what, BooleanSupplier condition)
+      throws InterruptedException {
     long beganNanos = System.nanoTime();
     while (!condition.getAsBoolean()) {
       if (System.nanoTime() - beganNanos > TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
