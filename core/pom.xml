@@ -59,7 +59,16 @@
         <configuration>
           <systemPropertyVariables>
             <netty.expected>${test.netty.version}</netty.expected>
+            <!-- As for applications without the native library. TlsTest selects both providers. -->
+            <quorate.tls.provider>jdk</quorate.tls.provider>
           </systemPropertyVariables>
+          <additionalClasspathDependencies combine.children="append">
+            <additionalClasspathDependency>
+              <groupId>io.netty</groupId>
+              <artifactId>netty-tcnative-boringssl-static</artifactId>
+              <version>2.0.86.Final</version>
+            </additionalClasspathDependency>
+          </additionalClasspathDependencies>
         </configuration>
       </plugin>
       <!-- Records the version and the commit that a node reports. -->

@@ -107,16 +107,18 @@ final class TlsContexts {
       throws IOException, GeneralSecurityException {
     checkRights(options.privateKey());
     TlsFiles files = TlsFiles.read(options);
+    SslProvider provider = TlsProviderSelector.select(files);
+    NettyLoops.log.info("TLS provider selected node={} provider={}", node.self(), provider);
     SslContext server =
         SslContextBuilder.forServer(files.key(), files.chain())
-            .sslProvider(SslProvider.JDK)
+            .sslProvider(provider)
             .trustManager(files.authorities())
             .clientAuth(ClientAuth.REQUIRE)
             .protocols(PROTOCOL)
             .build();
     SslContext client =
         SslContextBuilder.forClient()
-            .sslProvider(SslProvider.JDK)
+            .sslProvider(provider)
             .keyManager(files.key(), files.chain())
             .trustManager(files.authorities())
             .protocols(PROTOCOL)

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.netty.handler.ssl.SslProvider;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.MetricsRegistry;
@@ -40,12 +41,17 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Item 21 of the bad inputs, and what TLS must do besides. */
 @ExtendWith(LeakCheck.class)
 @Tag("slow")
+@ParameterizedClass
+@CsvSource({"jdk, auto", "auto, jdk"})
 class TlsTest {
   private static final NodeId A = NodeId.of("a");
   private static final NodeId B = NodeId.of("b");
@@ -53,8 +59,12 @@ class TlsTest {
 
   @TempDir Path directory;
 
+  @Parameter(0) String providerOfA;
+  @Parameter(1) String providerOfB;
+
   private final List<Environment> started = new ArrayList<>();
   private final MetricsRegistry metricsOfA = new MetricsRegistry();
+  private final String usualProvider = System.getProperty(TlsProviderSelector.PROPERTY, "auto");
   private Certificates authority;
 
   @BeforeEach
@@ -65,6 +75,7 @@ class TlsTest {
   @AfterEach
   void stop() {
     started.forEach(Environment::close);
+    System.setProperty(TlsProviderSelector.PROPERTY, usualProvider);
   }
 
   @Test
@@ -73,6 +84,33 @@ class TlsTest {
     Environment b = node(B, authority.node("b"));
 
     assertThat(ask(b, a)).isEqualTo("hello");
+  }
+
+  @Test
+  void the_native_provider_is_used_if_it_is_present_unless_the_property_says_jdk() throws Exception {
+    TlsFiles files = TlsFiles.read(authority.node("a"));
+
+    System.setProperty(TlsProviderSelector.PROPERTY, providerOfA);
+    assertThat(TlsProviderSelector.select(files))
+        .isEqualTo(providerOfA.equals("auto") ? SslProvider.OPENSSL : SslProvider.JDK);
+    System.setProperty(TlsProviderSelector.PROPERTY, "native");
+    assertThatThrownBy(() -> TlsProviderSelector.select(files))
+        .hasMessage("quorate.tls.provider must be auto or jdk, was \"native\"");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"rsa:2048", "ed25519", "ec -pkeyopt ec_paramgen_curve:P-384",
+      "ec -pkeyopt ec_paramgen_curve:P-521"})
+  void nodes_talk_with_other_kinds_of_keys(String kind) throws Exception {
+    String command =
+        "openssl req -x509 -nodes -days 1 -subj /CN=both -addext subjectAltName=DNS:a,DNS:b"
+            + " -keyout both.key -out both.crt -newkey " + kind;
+    Process openssl = new ProcessBuilder(command.split(" ")).directory(directory.toFile()).start();
+    assertThat(openssl.waitFor()).isZero();
+    Path certificate = directory.resolve("both.crt");
+    TlsOptions tls = TlsOptions.of(certificate, directory.resolve("both.key"), certificate);
+
+    assertThat(ask(node(B, tls), serve(tls))).isEqualTo("hello");
   }
 
   @Test
@@ -334,6 +372,7 @@ class TlsTest {
   }
 
   private Environment serve(TlsOptions tls) {
+    System.setProperty(TlsProviderSelector.PROPERTY, providerOfA);
     Environment a =
         Environment.real(EnvironmentOptions.of(A, "test").withTls(tls).withMetrics(metricsOfA));
     started.add(a);
@@ -343,6 +382,7 @@ class TlsTest {
   }
 
   private Environment node(NodeId id, TlsOptions tls) {
+    System.setProperty(TlsProviderSelector.PROPERTY, providerOfB);
     Environment node = Environment.real(EnvironmentOptions.of(id, "test").withTls(tls));
     started.add(node);
     PeerAuthorizer.of(node).use(AccessRules.parse("members *"));
