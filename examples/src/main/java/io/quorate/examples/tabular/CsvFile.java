@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -86,6 +87,8 @@ public record CsvFile(Path file, char separator, List<Line> lines) {
       throw new TableException(file + ": line " + e.line() + ": " + e.getMessage());
     } catch (NoSuchFileException e) {
       throw new TableException(file + ": no such file");
+    } catch (FileSystemException e) {
+      throw new TableException(file + ": cannot be read: " + e);
     } catch (ZipException | EOFException e) {
       throw new TableException(file + ": damaged gzip: " + e.getMessage());
     } catch (CharacterCodingException e) {

@@ -102,7 +102,7 @@ class TableReaderTest {
         .hasMessageEndingWith("none.csv: no such file");
     Path binary = file(new byte[] {'a', ',', 'b', '\n', (byte) 0xff, 0});
     assertThatThrownBy(() -> TableReader.read(binary))
-        .hasMessageContaining("line 2: not UTF-8");
+        .hasMessageContaining("line 2: not UTF-8: save the file in UTF-8");
     assertThatThrownBy(() -> TableReader.read(file("PK\3\4...".getBytes(UTF_8))))
         .hasMessageContaining("a zip archive or a workbook");
     assertThatThrownBy(() -> TableReader.read(directory)).isInstanceOf(TableException.class);
@@ -125,6 +125,7 @@ class TableReaderTest {
         arguments("tabs in UTF-16", "\ufeff" + PLAIN.replace(',', '\t'), UTF_16LE),
         arguments("UTF-16 without a mark", PLAIN, UTF_16BE),
         arguments("a byte-order mark", "\ufeff" + PLAIN, UTF_8),
+        arguments("a mark, quotes and semicolons", "\ufeff" + quoted(PLAIN).replace(',', ';'), UTF_8),
         arguments("all in quotes", quoted(PLAIN), UTF_8),
         arguments("line ends of Windows", PLAIN.replace("\n", "\r\n"), UTF_8),
         arguments("blank lines", "\n" + PLAIN.replace("elm", "\nelm") + "\n\n,,\n", UTF_8),

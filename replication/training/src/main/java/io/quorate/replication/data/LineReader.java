@@ -345,7 +345,7 @@ final class LineReader<E> implements TextReader<E> {
       }
       return first && text.startsWith("\ufeff") ? text.substring(1) : text;
     } catch (CharacterCodingException e) {
-      throw new BrokenExampleException(begin, number - begin, "not UTF-8");
+      throw new BrokenExampleException(begin, number - begin, "not UTF-8: save the file in UTF-8");
     }
   }
 }
