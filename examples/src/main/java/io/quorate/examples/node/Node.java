@@ -19,11 +19,16 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A member of a {@link Cluster} with a strong, a quorum and an eventual store. */
 final class Node implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(Node.class);
+
   private final Cluster cluster;
   private final Stores stores;
+  private final Optional<LegacyLayout> legacy;
 
   /** The stores of a node. */
   record Stores(
@@ -31,9 +36,12 @@ final class Node implements AutoCloseable {
       QuorumStore<String, byte[]> quorum,
       EventualStore<String, byte[]> eventual) {}
 
-  private Node(Cluster cluster, Stores stores) {
+  private Node(
+      Cluster cluster, EventualStore<String, byte[]> eventual, Optional<LegacyLayout> legacy) {
     this.cluster = cluster;
-    this.stores = stores;
+    this.legacy = legacy;
+    this.stores =
+        legacy.map(layout -> layout.open(cluster, eventual)).orElseGet(() -> open(cluster, eventual));
   }
 
   /**
@@ -43,21 +51,34 @@ final class Node implements AutoCloseable {
    */
   static Node start(NodeOptions options) {
     ClusterOptions settings = options.clusterOptions();
-    Environment environment = Environment.real(settings.environment());
+    Environment environment = Environment.real(options.withFurtherPeers(settings.environment()));
     try {
       options.pinnedPeers().forEach(environment.transport()::pinPeer);
       DirectoryOwner owner = new DirectoryOwner(environment.storage(), settings);
-      owner.check();
+      boolean hasJoined = owner.check();
       LegacyLayout.requireOwner(environment.storage(), options.id());
       Raft raft = Raft.open(environment, settings.raft());
       await(raft.ready());
       Optional<LegacyLayout> legacy =
           options.legacyLayout() ? Optional.of(new LegacyLayout(raft)) : Optional.empty();
-      if (!owner.isRecorded()) {
+      if (!hasJoined) {
         legacy.ifPresent(layout -> layout.requireMembers(settings.initialMembers()));
-        owner.record();
+        owner.recordNode();
       }
       Cluster cluster = Cluster.open(environment, settings);
+      if (!hasJoined) {
+        // Until then, wrong arguments can be corrected.
+        cluster
+            .listedNodes()
+            .thenRun(() -> {
+              legacy.ifPresent(LegacyLayout::record);
+              owner.recordCluster();
+            })
+            .exceptionally(failure -> {
+              log.debug("cluster not recorded, the next start tries again", failure);
+              return null;
+            });
+      }
       // On the environment, the store also answers before the cluster has formed. The cluster
       // adopts it, and changes its members.
       SortedSet<NodeId> members = new TreeSet<>(settings.initialMembers());
@@ -66,11 +87,7 @@ final class Node implements AutoCloseable {
           await(
               EventualStore.open(
                   environment, members, Codec.STRING, Codec.BYTES, EventualOptions.in("eventual")));
-      return new Node(
-          cluster,
-          legacy
-              .map(layout -> layout.open(cluster, eventual))
-              .orElseGet(() -> open(cluster, eventual)));
+      return new Node(cluster, eventual, legacy);
     } catch (RuntimeException e) {
       environment.close();
       throw e;
@@ -87,13 +104,16 @@ final class Node implements AutoCloseable {
   /** The HTTP interface of this node. */
   HttpApi api(NodeOptions options) {
     Duration timeout = options.timeout();
+    Map<String, HttpApi.Page> pages =
+        new NodePages(cluster, stores.strong().node(), options.cluster().keySet()).byPath();
+    legacy.ifPresent(layout -> layout.coverUpgrade(cluster, pages));
     return new HttpApi(
         timeout,
         Map.of(
             "strong", new StrongStore(stores.strong()),
             "quorum", ReplicatedKeys.quorum(stores.quorum(), timeout),
             "eventual", ReplicatedKeys.eventual(stores.eventual(), timeout)),
-        new NodePages(cluster, stores.strong().node(), options.cluster().keySet()).byPath());
+        pages);
   }
 
   /** Completes when the node has closed, and fails if an error has stopped it. */

@@ -94,10 +94,10 @@ record NodeOptions(
         cluster.keySet().equals(Set.of(id)) ? List.of(listen) : List.copyOf(addresses().values());
     EnvironmentOptions environment =
         EnvironmentOptions.of(id, legacyLayout ? LegacyLayout.CLUSTER_NAME : "quorate")
-            .withTransport(transport().withPeers(peers))
+            .withTransport(transport().withPeers(addresses.size() > 1 ? addresses : peers))
             .withDataDirectory(directory)
             .withMetrics(new MetricsRegistry());
-    return new ClusterOptions(
+    ClusterOptions options = new ClusterOptions(
         environment,
         new TreeSet<>(cluster.keySet()),
         RaftOptions.defaults().withOperationTimeout(timeout),
@@ -105,6 +105,14 @@ record NodeOptions(
         Optional.empty(),
         StoreOptions.defaults(),
         addresses);
+    // A directory with data cannot begin a second cluster, so a dead member need not be awaited.
+    return LegacyLayout.isIn(directory) ? options.withMajorityBootstrap(List.of()) : options;
+  }
+
+  /** Adds {@code peers}, which the cluster would count as nodes beside its initial members. */
+  EnvironmentOptions withFurtherPeers(EnvironmentOptions environment) {
+    List<Address> named = environment.transport().peers().orElse(List.of());
+    return environment.withPeers(Stream.concat(named.stream(), peers.stream()).distinct().toList());
   }
 
   private TransportOptions transport() {

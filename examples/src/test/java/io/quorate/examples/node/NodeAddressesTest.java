@@ -74,6 +74,18 @@ class NodeAddressesTest {
   }
 
   @Test
+  void two_members_begin_although_peers_name_them_again() throws Exception {
+    cluster = new NodeCluster(directory, 2);
+    String aliases = cluster.direct(1, 2).replaceAll("n.=127.0.0.1", "localhost");
+
+    for (int node = 1; node <= 2; node++) {
+      cluster.embed(node, "--cluster", cluster.direct(1, 2), "--peers", aliases);
+    }
+
+    cluster.awaitStatus(1, "PUT", "/strong/k", "v", 204);
+  }
+
+  @Test
   void a_single_member_may_be_listed_under_another_address_of_its_own() throws Exception {
     cluster = new NodeCluster(directory, 1);
 

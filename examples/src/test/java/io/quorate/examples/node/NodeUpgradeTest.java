@@ -7,10 +7,11 @@ import io.quorate.core.process.Jvm;
 import io.quorate.core.storage.StorageException;
 import java.io.IOException;
 import java.net.http.HttpResponse;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
@@ -53,20 +54,53 @@ class NodeUpgradeTest {
   void the_directories_of_node_open_whole_and_a_new_node_takes_over() throws Exception {
     cluster = new NodeCluster(directory.resolve("node"), 5);
     String members = cluster.direct(1, 2, 4);
-    for (int node : new int[] {1, 2, 4}) {
+    // The cluster forms while one member is down.
+    for (int node : new int[] {1, 4}) {
       cluster.embed(node, "--cluster", members);
     }
+    cluster.awaitStatus(1, "GET", "/ready", "", 200);
+    cluster.awaitStatus(1, "GET", "/cluster", "", 200);
+    cluster.embed(2, "--cluster", members);
     for (int node : new int[] {1, 2, 4}) {
       assertHasWrites("node", node, 30);
       cluster.awaitStatus(node, "GET", "/ready", "", 200);
     }
 
+    // A start without the flag can be corrected, and keeps its writes.
+    cluster.embed(5, "--cluster", members, "--join");
+    cluster.awaitStatus(5, "PUT", "/eventual/alone", "v", 204);
+    cluster.closeEmbedded(5);
     cluster.embed(5, "--cluster", members, "--join", "--legacy-layout");
-    quorate("replace", "n2", "n5", "--patience", "90s", "--execute");
-
+    List<String> acknowledged =
+        writeDuring(quorate("replace", "n2", "n5", "--patience", "90s", "--execute"));
     cluster.closeEmbedded(2);
-    cluster.closeEmbedded(1);
+    cluster.awaitStatus(1, "GET", "/eventual/alone", "", 200);
+
+    // A new disk, beside a healthy majority.
+    cluster.closeEmbedded(4);
+    Files.move(cluster.data(4), directory.resolve("lost"));
+    cluster.embed(4, "--cluster", members, "--legacy-layout");
+    cluster.awaitStatus(4, "GET", "/ready", "", 200);
+    assertHasWrites("node", 4, 30);
     assertHasWrites("node", 5, 30);
+    for (String path : acknowledged) {
+      cluster.awaitStatus(5, "GET", path, "", 200);
+    }
+    assertThat(LegacyLayout.isIn(cluster.data(5))).isTrue();
+  }
+
+  /** Writes until {@code command} has succeeded, and returns the acknowledged paths. */
+  private List<String> writeDuring(Process command) throws Exception {
+    List<String> acknowledged = new ArrayList<>();
+    for (int i = 0; !command.waitFor(20, TimeUnit.MILLISECONDS); i++) {
+      String path = "/" + NodeCluster.STORES.get(i % 3) + "/load" + i;
+      if (cluster.send(i % 2 == 0 ? 1 : 2, "PUT", path, "v").statusCode() == 204) {
+        acknowledged.add(path);
+      }
+    }
+    assertThat(command.exitValue()).as(Files.readString(directory.resolve("output"))).isZero();
+    assertThat(acknowledged).isNotEmpty();
+    return acknowledged;
   }
 
   @Test
@@ -84,11 +118,15 @@ class NodeUpgradeTest {
     Files.move(cluster.data(3), cluster.data(1));
     cluster.embed(1, "--cluster", cluster.direct(1, 2, 4));
     cluster.awaitStatus(1, "GET", "/eventual/late1", "", 200);
+    assertThat(cluster.send(1, "GET", "/cluster", "").statusCode()).isEqualTo(404);
   }
 
   @Test
   void the_directories_of_member_open_whole_and_gain_two_stores() throws Exception {
     cluster = new NodeCluster(directory.resolve("member"), 3);
+    assertThatThrownBy(
+            () -> cluster.embed(1, "--cluster", cluster.direct(1, 2, 3), "--legacy-layout"))
+        .hasMessageContaining("must be omitted");
     for (int node = 1; node <= 3; node++) {
       cluster.embed(node, "--cluster", cluster.direct(1, 2, 3));
     }
@@ -116,7 +154,7 @@ class NodeUpgradeTest {
     }
   }
 
-  private void quorate(String... arguments) throws Exception {
+  private Process quorate(String... arguments) throws Exception {
     ProcessBuilder builder =
         Jvm.quick("-Xmx256m")
             .process(
@@ -126,8 +164,9 @@ class NodeUpgradeTest {
                 "--cluster",
                 "quorate-example");
     builder.command().addAll(List.of(arguments));
-    Process command = builder.redirectErrorStream(true).start();
-    String output = new String(command.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    assertThat(command.waitFor()).as(output).isZero();
+    return builder
+        .redirectErrorStream(true)
+        .redirectOutput(directory.resolve("output").toFile())
+        .start();
   }
 }
