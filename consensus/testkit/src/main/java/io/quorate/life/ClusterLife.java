@@ -30,9 +30,9 @@ import java.util.random.RandomGenerator;
  * of a write.
  *
  * <p>A node gets no requests after three consecutive failed probes of {@code /ready}, which are 2 s
- * apart. If {@code ready()} fails, the service restarts. The operator acts on the answers of
- * {@code can-stop}, {@code /ready}, {@code remove} and {@code doctor}, so data that is lost after
- * their approval fails the life.
+ * apart. If {@code ready()} fails, the service restarts. The operator acts on the answers of {@code
+ * can-stop}, {@code /ready}, {@code remove} and {@code doctor}, so data that is lost after their
+ * approval fails the life.
  *
  * <p>A wait for a future of the library fails the life with the line of the call, even if the
  * exception is caught. After 5 s of any other wait, {@link #run} throws with the stack. A life also

@@ -39,9 +39,8 @@ import java.util.concurrent.CompletableFuture;
  * in the archive's order, and stores the others again. The detection of duplicates is not restored.
  * A dead letter waits again if an older one was still waiting. Groups go back even while their
  * subscribers run, but subscribers that began at {@code LATEST} get no restored messages. A reader
- * that stores its own position and cannot stop should write the position with
- * {@code Transaction.ifVersion}, subscribe again when that condition fails, and restart after the
- * restore.
+ * that stores its own position and cannot stop should write the position with {@code
+ * Transaction.ifVersion}, subscribe again when that condition fails, and restart after the restore.
  *
  * @since 0.2.0
  */

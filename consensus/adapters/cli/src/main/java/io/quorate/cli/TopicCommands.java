@@ -22,8 +22,8 @@ import picocli.CommandLine.Parameters;
  *
  * <p>{@code resend} returns a letter without a group to all subscribers without one. It skips the
  * replaced values of a compacted topic, and stops at a letter whose group is gone. If it fails or
- * loses its leader, its next run may repeat some letters. On a dead-letter topic,
- * {@code peek --from} also shows letters that no longer wait.
+ * loses its leader, its next run may repeat some letters. On a dead-letter topic, {@code peek
+ * --from} also shows letters that no longer wait.
  */
 final class TopicCommands {
   private static final Duration RESEND_TIMEOUT = Duration.ofHours(1);

@@ -17,8 +17,8 @@ import java.util.Objects;
  * DEADLINE_EXCEEDED} count as failures, and {@code RESOURCE_EXHAUSTED} too. Any other status is an
  * answer. A refusal by the guard becomes {@code UNAVAILABLE}.
  *
- * <p>A replica gets no extra traffic for answering quickly with another error, such as
- * {@code UNIMPLEMENTED}.
+ * <p>A replica gets no extra traffic for answering quickly with another error, such as {@code
+ * UNIMPLEMENTED}.
  */
 public final class GrpcInterceptor implements ClientInterceptor {
   private final Picker<? extends Channel> replicas;
