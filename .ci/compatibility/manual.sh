@@ -74,12 +74,15 @@ judge_breaks() { # judge_breaks LOG BREAKS CHANGELOG
   } | grep .
 }
 
-# The newest section's table "Breaking changes" must have a row with this text in its first cell, and with a step.
+# The newest section must have an item under "Breaking changes" that contains this text, and has a sub-item "Step:".
 has_step() { # has_step TEXT CHANGELOG
-  text=$1 awk -F '|' '
+  text=$1 awk '
     /^## / { sections++ }
-    /^#/ { inside = sections == 1 && $0 == "### Breaking changes" }
-    inside && ENVIRON["text"] != "" && NF > 5 && index($2, ENVIRON["text"]) && $(NF - 1) ~ /[a-z]/ { found = 1 }
+    /^###? / { inside = sections == 1 && $0 == "### Breaking changes" }
+    /^  - Step: .*[a-z]/ && inside && ENVIRON["text"] != "" && index(change, ENVIRON["text"]) { found = 1 }
+    /^- / { change = $0; next }
+    /^  [^ ]/ && !/^  - / && change != "" { change = change substr($0, 2); next }
+    { change = "" }
     END { exit !found }' "$2"
 }
 
@@ -94,15 +97,31 @@ control_manual() {
   try_manual control-apart "$version" readme.UseItTest
   complained 'NoSuchElementException' "$work/control-apart.log"
 
-  printf '%s\n' '## 2' '### Breaking changes' '| a name | all | gain | Rename it. |' '| a default | all | gain | |' \
-    '## 1' '### Breaking changes' '| a former change | all | gain | Do it. |' >"$work/control-changelog"
-  printf 'FAILED %s\n' intended unlisted stepless former >"$work/control-failures"
-  printf '%s\n' 'intended | a name' 'works | a name' 'stepless | a default' 'former | a former change' >"$work/control-breaks"
+  cat >"$work/control-changelog" <<END
+## 2
+### Breaking changes
+#### Stores
+- Stores have a default.
+- Stores have a
+  name.
+  - Step: Rename the store.
+### Added
+- Stores have an addition.
+  - Step: Use it.
+## 1
+### Breaking changes
+- Stores have a former change.
+  - Step: Do it.
+END
+  printf 'FAILED %s\n' intended unlisted stepless added former >"$work/control-failures"
+  printf '%s\n' 'intended | a name' 'works | a name' 'stepless | a default' 'added | an addition' \
+    'former | a former change' >"$work/control-breaks"
   ! judge_breaks "$work"/control-{failures,breaks,changelog} >"$log" || fail "control: a wrong list of breaks has passed"
   diff "$log" - <<END || fail "control: other complaints about the list of breaks"
 unlisted breaks, and is not listed
 works is listed, and does not break
 stepless has no step in the changelog
+added has no step in the changelog
 former has no step in the changelog
 END
   say "programs: control: an unlisted break, a listed program that works, and a missing step are found"
