@@ -19,10 +19,6 @@ import java.util.Objects;
  * holds no message back. Behind a bad message of a busy key, the {@link Gap} for dropped messages
  * may include messages of other keys that the subscriber has received.
  *
- * <p>A partition drops only its oldest message. A message that waits for a retry therefore keeps
- * the later messages stored, beyond these limits for up to 30 minutes. Reject bad messages, or
- * leave room for that traffic.
- *
  * @param maxMessages the most messages of a partition; at least 1
  * @param maxBytes the most bytes of keys, headers and payloads of a partition; at least 1
  * @param maxAge how long a message is kept at most, by the broker's time, in which a downtime of
