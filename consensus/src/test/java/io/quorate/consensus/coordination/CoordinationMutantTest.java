@@ -93,8 +93,8 @@ class CoordinationMutantTest {
             mutant(
                 "the end of a daily job is not stored",
                 "coordination.DailyJob",
-                ".record(due)",
-                ".record(due.minusDays(1))"),
+                ".record(due, lastRun)",
+                ".record(due.minusDays(1), lastRun)"),
             "reindexing",
             "Expected size: 1"),
         new Bug(
