@@ -168,7 +168,15 @@ class PublicCallsTest {
   private static Stream<DynamicTest> each(Predicate<Method> chosen, Rule rule) {
     return COMPONENTS.stream()
         .flatMap(component ->
-            component.methods().filter(chosen).map(method -> test(rule, component, method)));
+            component
+                .methods()
+                .filter(chosen.and(Predicate.not(PublicCallsTest::blocks)))
+                .map(method -> test(rule, component, method)));
+  }
+
+  /** No thread can block in a simulation. These calls await a future that is checked here. */
+  private static boolean blocks(Method method) {
+    return method.getName().matches("(run|call)With(Lock|Permits)");
   }
 
   /** Maven reports dynamic tests by number, so the failure names the call. */

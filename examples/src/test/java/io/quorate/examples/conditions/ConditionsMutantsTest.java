@@ -132,9 +132,8 @@ class ConditionsMutantsTest {
               bug(
                   "messages for later pass through one member",
                   "consensus.topic.RemoteBrokerClient",
-                  "return command instanceof BrokerCommand.Change",
-                  "return command instanceof BrokerCommand.Schedule"
-                      + " || command instanceof BrokerCommand.Change")),
+                  "? outbound.submit(schedule, maxWait)",
+                  "? members.submit(schedule, maxWait)")),
           new Fault("store far+narrow", Check.PROGRESS, FIXED_WINDOW),
           new Fault("quorum far+narrow", Check.PROGRESS, FIXED_WINDOW),
           new Fault("checkpoints far+narrow", Check.PROGRESS, FIXED_WINDOW),

@@ -3,8 +3,7 @@ package io.quorate.examples.services;
 import static io.quorate.core.Blocking.await;
 
 import io.quorate.consensus.cluster.Cluster;
-import io.quorate.consensus.sharded.ShardOptions;
-import io.quorate.consensus.sharded.ShardedStore;
+import io.quorate.consensus.sharded.*;
 import io.quorate.core.*;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.*;
