@@ -40,7 +40,6 @@ jobs:
           - parts: build python adapters
           - parts: build alone benchmarks
           - parts: compatibility
-          - parts: site
     steps:
       - uses: actions/checkout@v7
         with:
@@ -53,10 +52,6 @@ jobs:
             17
             25
           cache: maven
-      - uses: actions/setup-node@v6
-        if: matrix.parts == 'site'
-        with:
-          node-version: 26
       - name: Use the Maven of releases
         run: |
           .mvn/mvnw --batch-mode --version | sed -n 's#^Maven home: \(.*\)#\1/bin#p' >> "$GITHUB_PATH"
@@ -72,6 +67,21 @@ jobs:
             target/compatibility/*.log
           overwrite: true
           retention-days: 14
+
+  site:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-java@v6
+        with:
+          distribution: temurin
+          java-version: 25
+          cache: maven
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - run: MVN='.mvn/mvnw --batch-mode -q' examples/site/build
 
   release-parts:
     name: ${{ matrix.parts }}
@@ -110,7 +120,7 @@ jobs:
           retention-days: 14
 
   reports:
-    needs: [parts, release-parts]
+    needs: [parts, site, release-parts]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-latest
     timeout-minutes: 15
