@@ -4,6 +4,13 @@ import io.quorate.core.sim.SimNode;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.classfile.ClassFile;
+import java.lang.classfile.ClassHierarchyResolver;
+import java.lang.classfile.ClassTransform;
+import java.lang.classfile.CodeElement;
+import java.lang.classfile.CodeModel;
+import java.lang.classfile.instruction.InvokeInstruction;
+import java.lang.constant.ClassDesc;
 import java.lang.reflect.Field;
 import java.net.MalformedURLException;
 import java.net.URL;
@@ -21,6 +28,7 @@ import java.util.Map;
  */
 final class Version {
   private static final String CARRIER = "io.quorate.core.transport.rpc.EndpointCarrier";
+  private static final String FORMER_CALLBACKS = "io.quorate.compatibility.FormerCallbacks";
 
   /** The protocol levels of each result of {@link #opening}. */
   private static final Map<Object, Levels> LEVELS = new IdentityHashMap<>();
@@ -72,6 +80,7 @@ final class Version {
               "io.quorate.core.flow.",
               "io.quorate.core.pubsub.",
               "io.quorate.core.remote.",
+              FORMER_CALLBACKS,
               user);
     }
 
@@ -95,11 +104,37 @@ final class Version {
         throw new ClassNotFoundException(name);
       }
       try (InputStream in = file.openStream()) {
-        byte[] bytes = moved.redirect(in.readAllBytes());
+        byte[] bytes = withFormerCallbacks(moved.redirect(in.readAllBytes()));
         return defineClass(name, bytes, 0, bytes.length);
       } catch (IOException e) {
         throw new ClassNotFoundException(name, e);
       }
+    }
+
+    private byte[] withFormerCallbacks(byte[] bytes) {
+      ClassHierarchyResolver types =
+          ClassHierarchyResolver.ofResourceParsing(this)
+              .orElse(ClassHierarchyResolver.defaultResolver());
+      ClassFile files = ClassFile.of(ClassFile.ClassHierarchyResolverOption.of(types));
+      return files.transformClass(
+          files.parse(bytes),
+          ClassTransform.transformingMethodBodies(
+              method ->
+                  method.code().stream().flatMap(CodeModel::elementStream).anyMatch(Loader::isGone),
+              (code, element) -> {
+                if (element instanceof InvokeInstruction call && isGone(call)) {
+                  code.invokestatic(
+                      ClassDesc.of(FORMER_CALLBACKS), call.name().stringValue(), call.typeSymbol());
+                } else {
+                  code.with(element);
+                }
+              }));
+    }
+
+    private static boolean isGone(CodeElement element) {
+      return element instanceof InvokeInstruction call
+          && (call.owner().asInternalName() + "." + call.name().stringValue())
+              .matches("io/quorate/core/callback/(CallbackRoutes.of|ReplyFuture.(asStep|ofSteps))");
     }
 
     private URL fileOf(String name) {

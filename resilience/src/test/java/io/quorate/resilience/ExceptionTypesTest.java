@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.resilience.balance.LoadBalancer;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -33,6 +34,14 @@ class ExceptionTypesTest {
     try (LoadBalancer<String> replicas = LoadBalancer.of(List.of(url))) {
       return guard.callInterruptibly(replicas, target -> send(target));
     }
+  }
+
+  @Test
+  void a_rejection_records_no_stack() {
+    assertThatThrownBy(() -> guard.within(Deadline.after(Duration.ZERO)).call(() -> 1))
+        .isInstanceOfSatisfying(
+            GuardException.class,
+            failure -> assertThat(failure.fillInStackTrace().getStackTrace()).isEmpty());
   }
 
   @Test
