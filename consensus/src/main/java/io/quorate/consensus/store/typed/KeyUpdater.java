@@ -44,6 +44,8 @@ public final class KeyUpdater {
   private static final long MAX_PAUSE_NANOS = 1_000_000_000;
 
   private static final int MAX_RECENT_KEYS = 1_024;
+
+  /** Keys that are updated again within this time take turns. It is no timeout of a request. */
   private static final long RECENT_NANOS = 10_000_000_000L;
 
   private final Environment environment;

@@ -22,8 +22,8 @@ final class FailedMessageHandler {
   private final Turn turn;
 
   /**
-   * When which messages were given up, as far as the owner may not have heard of it: if it is lost,
-   * the next one is told. Not part of the captured state.
+   * The skipped messages whose gaps may not have reached the owner, by sequence, with the time of
+   * each report in milliseconds. A new owner receives these gaps again. Snapshots omit this map.
    */
   private final TreeMap<Long, Long> givenUp = new TreeMap<>();
 
