@@ -1,5 +1,7 @@
 package io.quorate.resilience;
 
+import java.math.BigDecimal;
+
 /** Formats durations for people. */
 final class DurationFormatter {
   private DurationFormatter() {}
@@ -26,8 +28,6 @@ final class DurationFormatter {
   /** At most three decimal places, without trailing zeros. */
   private static String number(long nanos, long unit) {
     long thousandths = Math.round((double) nanos * 1000 / unit);
-    String whole = Long.toString(thousandths / 1000);
-    String rest = Long.toString(1000 + thousandths % 1000).substring(1).replaceAll("0+$", "");
-    return rest.isEmpty() ? whole : whole + "." + rest;
+    return BigDecimal.valueOf(thousandths, 3).stripTrailingZeros().toPlainString();
   }
 }

@@ -1,14 +1,15 @@
 package io.quorate.resilience;
 
+import java.lang.invoke.VarHandle;
 import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Future;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.LinkedTransferQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -78,34 +79,19 @@ public final class RealTime {
   private static final class SharedTimer implements Timer {
     static final SharedTimer INSTANCE = new SharedTimer();
 
-    private static final long SENTINEL_NANOS = 2_000_000;
-
-    private final ScheduledThreadPoolExecutor executor =
-        new ScheduledThreadPoolExecutor(1, task -> thread(task, "quorate-resilience-timer"));
-    private final Workers workers = new Workers(executor);
-    private final AtomicBoolean hasSentinel = new AtomicBoolean();
-
-    private SharedTimer() {
-      // A cancelled time-out must not be kept until it would have been due.
-      executor.setRemoveOnCancelPolicy(true);
-      executor.setKeepAliveTime(IDLE_MILLIS, TimeUnit.MILLISECONDS);
-      executor.allowCoreThreadTimeOut(true);
-    }
+    private final TimerThread timer = new TimerThread();
+    private final Workers workers = new Workers(timer);
 
     @Override
     public Runnable schedule(long delayNanos, Runnable task) {
-      // A new first task wakes the timer's thread, which costs more than a quick call. Most
-      // time-outs are cancelled at once, so an earlier, empty task keeps them from being first.
-      if (delayNanos > SENTINEL_NANOS
-          && !hasSentinel.get()
-          && hasSentinel.compareAndSet(false, true)) {
-        executor.schedule(() -> hasSentinel.set(false), SENTINEL_NANOS, TimeUnit.NANOSECONDS);
-      }
       Due due = new Due(task, workers);
-      Future<?> timer = executor.schedule(due, Math.max(0, delayNanos), TimeUnit.NANOSECONDS);
+      TimerQueue.Ticket ticket = timer.schedule(delayNanos, due);
       return () -> {
         due.cancelled = true;
-        timer.cancel(false);
+        // A cancelled time-out must not be kept until it would have been due.
+        if (!due.handedOver) {
+          timer.queue.remove(ticket);
+        }
       };
     }
 
@@ -120,11 +106,97 @@ public final class RealTime {
     }
   }
 
+  /** Runs quick tasks when they are due, on a thread that exists only while there are tasks. */
+  private static final class TimerThread {
+    private static final long IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(IDLE_MILLIS);
+
+    /** The longest sleep while tasks arrive. Waking the thread costs more than a quick call. */
+    private static final long BUSY_NANOS = 2_000_000;
+
+    final TimerQueue queue = new TimerQueue();
+
+    /** Holds null while no thread serves the queue. */
+    private final AtomicReference<Thread> runner = new AtomicReference<>();
+
+    /** The thread checks the queue by this time, so only an earlier task must wake it. */
+    private volatile long wakeNanos;
+
+    TimerQueue.Ticket schedule(long delayNanos, Runnable task) {
+      TimerQueue.Ticket ticket = queue.add(System.nanoTime(), delayNanos, task);
+      Thread running = runner.get();
+      if (running == null) {
+        start();
+      } else if (ticket.dueNanos() - wakeNanos < 0) {
+        LockSupport.unpark(running);
+      }
+      return ticket;
+    }
+
+    private void start() {
+      Thread fresh = thread(this::serve, "quorate-resilience-timer");
+      if (runner.compareAndSet(null, fresh)) {
+        try {
+          fresh.start();
+        } catch (OutOfMemoryError noThread) {
+          runner.set(null);
+          throw noThread;
+        }
+      }
+    }
+
+    private void serve() {
+      do {
+        try {
+          serveUntilIdle();
+        } catch (OutOfMemoryError passing) {
+          // All time-outs of the process depend on this thread, and a log line needs memory too.
+          LockSupport.parkNanos(BUSY_NANOS);
+        }
+        runner.set(null);
+        // Either this thread sees a new task, or its caller sees that no thread runs.
+        VarHandle.fullFence();
+      } while (!queue.isEmpty() && runner.compareAndSet(null, Thread.currentThread()));
+    }
+
+    private void serveUntilIdle() {
+      long added = queue.added();
+      long usedNanos = System.nanoTime();
+      while (true) {
+        long nowNanos = System.nanoTime();
+        Runnable due = queue.pollDue(nowNanos);
+        if (due != null) {
+          runContained(due);
+        } else if (added != queue.added()) {
+          added = queue.added();
+          usedNanos = nowNanos;
+          sleep(nowNanos, BUSY_NANOS);
+        } else if (!queue.isEmpty()) {
+          usedNanos = nowNanos;
+          sleep(nowNanos, IDLE_NANOS);
+        } else if (nowNanos - usedNanos < IDLE_NANOS) {
+          sleep(nowNanos, IDLE_NANOS - (nowNanos - usedNanos));
+        } else {
+          return;
+        }
+      }
+    }
+
+    private void sleep(long nowNanos, long maxNanos) {
+      long nanos = queue.delayNanos(nowNanos, maxNanos);
+      wakeNanos = nowNanos + nanos;
+      // Either this thread sees an earlier task, or its caller sees the new time.
+      VarHandle.fullFence();
+      // A pending interrupt would end every sleep at once.
+      Thread.interrupted();
+      LockSupport.parkNanos(this, queue.delayNanos(nowNanos, nanos));
+    }
+  }
+
   /** A task of the timer: runs once to be handed over, and once more on a worker. */
   private static final class Due implements Runnable {
     private final Runnable task;
     private final Workers workers;
-    private boolean handedOver;
+    volatile boolean handedOver;
     volatile boolean cancelled;
 
     Due(Runnable task, Workers workers) {
@@ -150,34 +222,34 @@ public final class RealTime {
   private static final class Workers implements Executor {
     private static final int FEW = Math.max(2, Runtime.getRuntime().availableProcessors());
     private static final int MOST = 10_000;
-    private static final long LOOK_MILLIS = 2;
+    private static final long LOOK_NANOS = 2_000_000;
 
-    private final ScheduledThreadPoolExecutor timer;
+    private final TimerThread timer;
     private final ThreadPoolExecutor pool =
         new ThreadPoolExecutor(
             FEW,
             MOST,
             IDLE_MILLIS,
             TimeUnit.MILLISECONDS,
-            new LinkedBlockingQueue<>(),
+            new LinkedTransferQueue<>(),
             task -> thread(task, "quorate-resilience-worker"));
     private final AtomicBoolean looking = new AtomicBoolean();
 
-    Workers(ScheduledThreadPoolExecutor timer) {
+    Workers(TimerThread timer) {
       this.timer = timer;
       pool.allowCoreThreadTimeOut(true);
     }
 
     @Override
     public void execute(Runnable task) {
-      pool.execute(() -> run(task));
+      pool.execute(() -> runContained(task));
       lookAfter(null);
     }
 
     /** Looks again in a moment whether {@code first} still waits, unless nothing waits at all. */
     private void lookAfter(Runnable first) {
       if (!pool.getQueue().isEmpty() && looking.compareAndSet(false, true)) {
-        timer.schedule(() -> look(first), LOOK_MILLIS, TimeUnit.MILLISECONDS);
+        timer.schedule(LOOK_NANOS, () -> look(first));
       }
     }
 
@@ -192,14 +264,14 @@ public final class RealTime {
       looking.set(false);
       lookAfter(first);
     }
+  }
 
-    private static void run(Runnable task) {
-      try {
-        task.run();
-      } catch (RuntimeException | Error e) {
-        // The thread serves everybody: one task's failure must not reach the others.
-        log.error("timer task failed", e);
-      }
+  private static void runContained(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException | Error e) {
+      // The thread serves everybody: one task's failure must not reach the others.
+      log.error("timer task failed", e);
     }
   }
 

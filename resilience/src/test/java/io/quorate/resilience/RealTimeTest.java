@@ -54,6 +54,14 @@ class RealTimeTest {
     assertThat(threads("timer")).hasSizeLessThanOrEqualTo(1);
   }
 
+  @Test
+  void the_timer_starts_again_after_its_thread_has_ended() {
+    RealTime.timer().schedule(Long.MAX_VALUE, RealTimeTest::fail).run();
+    endIdleThreads();
+
+    assertThat(threadOf(RealTime.timer()).isDaemon()).isTrue();
+  }
+
   private static void fail() {
     throw new IllegalStateException("contained");
   }
