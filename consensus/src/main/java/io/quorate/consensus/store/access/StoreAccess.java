@@ -64,6 +64,13 @@ public interface StoreAccess extends AutoCloseable {
   /** Completes when it is the caller's turn, or with the reason why not; never fails. */
   CompletableFuture<TurnReply> turn(TurnRequest turn);
 
+  /** Identifies a resource in this process, whichever view of its store names it. */
+  record ResourceId(StoreAccess store, ByteBuffer keys, boolean whole) {}
+
+  default ResourceId idOf(KeyFilter resource) {
+    return new ResourceId(this, ByteBuffer.wrap(resource.bytes()), resource.whole());
+  }
+
   /**
    * Offers a released lock to the next caller in its line. Completes with false unless that caller
    * has replaced the value; never fails.

@@ -34,6 +34,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,8 +56,10 @@ public final class StoreRequestHandler {
   private final Scope scope;
   private final LockHandoverHandler handovers;
 
-  /** Turns that wait at a leader, with that leader. */
-  private final Map<CompletableFuture<byte[]>, NodeId> passedOn = new LinkedHashMap<>();
+  private record Forwarded(NodeId leader, WaitQueues.Caller caller) {}
+
+  /** Turns that wait at a leader. */
+  private final Map<CompletableFuture<byte[]>, Forwarded> passedOn = new LinkedHashMap<>();
 
   private final Set<ParkedWatch> watches = new LinkedHashSet<>();
 
@@ -68,6 +71,7 @@ public final class StoreRequestHandler {
   private Set<NodeId> voters = Set.of();
   private long knownLogId;
   private boolean ticking;
+  private boolean sweeping;
 
   public StoreRequestHandler(
       long id, RaftNode<StoreCommand, StoreResult, StoreMachine> node, StoreMachine machine) {
@@ -97,9 +101,7 @@ public final class StoreRequestHandler {
     if (status.role() != Role.LEADER) {
       machine.waitQueues().clear();
     }
-    List.copyOf(passedOn.entrySet()).stream()
-        .filter(entry -> !status.leader().equals(Optional.of(entry.getValue())))
-        .forEach(entry -> entry.getKey().cancel(false));
+    withdraw(turn -> !status.leader().equals(Optional.of(turn.leader())));
     if (isCutOff()) {
       List.copyOf(watches).forEach(ParkedWatch::refuse);
       askWhyCutOff();
@@ -228,10 +230,8 @@ public final class StoreRequestHandler {
                 leader,
                 turn.request(StoreService.header(StoreService.PASSED_ON, id)),
                 TurnRequest.TIMEOUT);
-    passedOn.put(answer, leader);
-    if (turn.size() > 1) {
-      cancelWhenGone(answer, caller);
-    }
+    passedOn.put(answer, new Forwarded(leader, caller));
+    sweepLater();
     answer.whenComplete((bytes, error) -> {
       passedOn.remove(answer);
       TurnReply told = TurnReply.decode(bytes, error);
@@ -243,13 +243,26 @@ public final class StoreRequestHandler {
     });
   }
 
-  /** Withdraws a forwarded request of a caller that is gone, since it may hold up others. */
-  private void cancelWhenGone(CompletableFuture<byte[]> answer, WaitQueues.Caller caller) {
-    if (caller.isGone()) {
-      answer.cancel(false);
-    } else if (!answer.isDone()) {
-      scope.schedule(TICK_NANOS, () -> cancelWhenGone(answer, caller));
+  /** Withdraws the forwarded turns of callers that are gone, since they hold up others. */
+  private void sweepLater() {
+    if (!sweeping && !passedOn.isEmpty()) {
+      sweeping = true;
+      scope.schedule(
+          TICK_NANOS,
+          () -> {
+            sweeping = false;
+            withdraw(turn -> turn.caller().isGone());
+            sweepLater();
+          });
     }
+  }
+
+  private void withdraw(Predicate<Forwarded> unwanted) {
+    passedOn.entrySet().stream()
+        .filter(entry -> unwanted.test(entry.getValue()))
+        .map(Map.Entry::getKey)
+        .toList()
+        .forEach(answer -> answer.cancel(false));
   }
 
   /** Offers a lock that this process has released to the next caller. Thread-safe. */

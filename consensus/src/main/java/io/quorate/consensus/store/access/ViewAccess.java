@@ -166,6 +166,11 @@ public final class ViewAccess implements StoreAccess {
   }
 
   @Override
+  public ResourceId idOf(KeyFilter resource) {
+    return store.idOf(full(resource));
+  }
+
+  @Override
   public CompletableFuture<Long> logId() {
     return store.logId();
   }

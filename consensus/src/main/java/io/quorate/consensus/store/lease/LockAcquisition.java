@@ -1,6 +1,5 @@
 package io.quorate.consensus.store.lease;
 
-import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.FinalFailureClassifier;
 import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.consensus.store.access.StoreAccess;
@@ -10,6 +9,7 @@ import io.quorate.consensus.store.state.TurnReply;
 import io.quorate.consensus.store.state.TurnRequest;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.argument.DurationClamp;
 import io.quorate.core.callback.ResourceClaim;
@@ -26,7 +26,8 @@ import java.util.function.Function;
  * <p>While no leader keeps a queue for them, callers compete: each tries again when a key of the
  * resource is deleted.
  */
-public final class LockAcquisition<T extends Registration> implements StoreAccess.PageReader {
+public final class LockAcquisition<T extends Registration>
+    implements StoreAccess.PageReader, LocalWaitQueues.Caller {
   private static final long RESUME_NANOS = 1_000_000_000;
   private static final long RETRY_NANOS = 50_000_000;
 
@@ -41,12 +42,18 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
 
   private static final int MAX_CHECKS = 10;
 
+  /** The checks after which a single try that has not started is refused. */
+  private static final int MAX_DELAYED_CHECKS = 5;
+
   /** The reply for an attempt without a turn. */
   private static final TurnReply UNASKED = TurnReply.of(TurnRequest.Answer.COMPETE);
 
   private final StoreAccess access;
   private final Scope scope;
   private final TurnRequest turn;
+  private final LocalWaitQueues.Place place;
+  private final AcquisitionPacer pacer;
+  private final Runnable start = this::start;
   private final Function<TurnReply, CompletableFuture<Attempt<T>>> attempt;
   private final long beganNanos;
   private final long deadlineNanos;
@@ -81,6 +88,13 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
   private int checks;
 
   private boolean ended;
+  private Pace pace = Pace.NEW;
+
+  private enum Pace {
+    NEW,
+    DELAYED,
+    STARTED
+  }
 
   /**
    * The outcome of an attempt to write the keys of a resource.
@@ -108,6 +122,8 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
             "lock",
             this::giveUp);
     this.turn = turn;
+    this.place = LocalWaitQueues.of(access.environment()).newPlace(access, turn, this);
+    this.pacer = AcquisitionPacer.of(access.environment());
     this.attempt = attempt;
     this.beganNanos = scope.nowNanos();
     this.deadlineNanos = beganNanos + timeout.toNanos();
@@ -138,13 +154,41 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
   }
 
   private void ask() {
-    if (ended || trying || asking != null) {
+    if (ended || trying || asking != null || !place.mayAsk() || !hasStarted()) {
       return;
     }
     askedNanos = scope.nowNanos();
     CompletableFuture<TurnReply> next = access.turn(turn.after(askedNanos - beganNanos));
     asking = next;
     next.whenComplete((answer, error) -> scope.execute(() -> answered(next, answer)));
+  }
+
+  private boolean hasStarted() {
+    if (pace == Pace.NEW) {
+      pace = pacer.tryStart(start) ? Pace.STARTED : Pace.DELAYED;
+    }
+    return pace == Pace.STARTED;
+  }
+
+  private void start() {
+    pace = Pace.STARTED;
+    ask();
+  }
+
+  @Override
+  public void admitted() {
+    if (!turn.patient() || scope.nowNanos() - deadlineNanos < 0) {
+      ask();
+    }
+  }
+
+  @Override
+  public void refused() {
+    failure = null;
+    if (!turn.patient()) {
+      place.shareRefusal();
+    }
+    giveUp();
   }
 
   private void askIn(long delayNanos) {
@@ -179,8 +223,7 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
     if (answer.isTurn()) {
       attempt(reply);
     } else if (answer == TurnRequest.Answer.TAKEN) {
-      failure = null;
-      giveUp();
+      refused();
     } else if (competing) {
       compete();
     } else {
@@ -239,6 +282,7 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
     failure = null;
     leaderlessNanos = 0;
     freed = true;
+    place.leave();
     if (!suspended) {
       suspended = true;
       resume();
@@ -264,6 +308,8 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
     failure = error;
     if (error == null && outcome.taken().isPresent()) {
       taken(outcome.taken().get());
+    } else if (error == null && !turn.patient()) {
+      refused();
     } else if (ended
         || claim.isGivenUp()
         || scope.nowNanos() - deadlineNanos >= 0
@@ -321,10 +367,18 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
    * answer.
    */
   private void checkStore() {
-    if (!ended) {
-      access
-          .get(turn.resource().bytes(), Read.LINEARIZABLE, found -> true)
-          .whenComplete((answered, error) -> scope.execute(() -> checked(error)));
+    if (ended) {
+      return;
+    }
+    if (pace != Pace.DELAYED) {
+      place.probe(this::checked);
+    } else if (turn.patient() || ++checks >= MAX_DELAYED_CHECKS) {
+      failure =
+          new RefusedException(
+              "overloaded: too many requests of this process for locks or permits are under way");
+      giveUp();
+    } else {
+      deadline = scope.schedule(CHECK_NANOS, this::checkStore);
     }
   }
 
@@ -358,6 +412,8 @@ public final class LockAcquisition<T extends Registration> implements StoreAcces
 
   private void end() {
     ended = true;
+    place.leave();
+    pacer.leave(start);
     if (deadline != null) {
       deadline.cancel();
     }

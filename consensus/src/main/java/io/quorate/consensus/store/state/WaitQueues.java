@@ -103,7 +103,9 @@ public final class WaitQueues {
     final TreeSet<Waiting> waiting = new TreeSet<>(ORDER);
     final Map<Long, Waiting> byId = new HashMap<>();
     final Deque<Grant> grants = new ArrayDeque<>();
-    int impatient;
+
+    /** The callers in {@link #waiting} that only try once. */
+    final TreeSet<Waiting> impatient = new TreeSet<>(ORDER);
 
     /** The highest capacity that a caller has named; it differs while processes are updated. */
     int maxCapacity;
@@ -120,9 +122,7 @@ public final class WaitQueues {
     void remove(Waiting caller) {
       waiting.remove(caller);
       byId.remove(caller.turn.id());
-      if (!caller.turn.patient()) {
-        impatient--;
-      }
+      impatient.remove(caller);
     }
 
     /** Returns whether any grant was {@code unused}. */
@@ -167,7 +167,9 @@ public final class WaitQueues {
       Waiting waiting = new Waiting(turn, nowNanos - turn.waitedNanos(), numbers++, caller);
       line.waiting.add(waiting);
       line.byId.put(turn.id(), waiting);
-      line.impatient += turn.patient() ? 0 : 1;
+      if (!turn.patient()) {
+        line.impatient.add(waiting);
+      }
       line.maxCapacity = Math.max(line.maxCapacity, turn.capacity());
     }
     serve(line, records, nowNanos);
@@ -278,7 +280,7 @@ public final class WaitQueues {
     }
     // After an unused handover, a caller that tries once must not overtake the holder's deletion.
     line.released &= nowNanos - line.releasedNanos < RELEASE_NANOS;
-    if (line.impatient > 0 && line.grants.isEmpty() && !line.released) {
+    if (!line.impatient.isEmpty() && line.grants.isEmpty() && !line.released) {
       answerImpatient(line);
     }
     // A caller that needs several keys may hold up others while some are free.
@@ -309,12 +311,10 @@ public final class WaitQueues {
    * holder may have released it just before, and the log determines the order.
    */
   private static void answerImpatient(Line line) {
-    boolean kept = line.waiting.size() > line.impatient;
-    for (Waiting waiting : List.copyOf(line.waiting)) {
-      if (!waiting.turn.patient()) {
-        line.remove(waiting);
-        waiting.caller.answer(TurnReply.of(kept ? Answer.TAKEN : Answer.GO));
-      }
+    boolean kept = line.waiting.size() > line.impatient.size();
+    for (Waiting waiting : List.copyOf(line.impatient)) {
+      line.remove(waiting);
+      waiting.caller.answer(TurnReply.of(kept ? Answer.TAKEN : Answer.GO));
     }
   }
 
