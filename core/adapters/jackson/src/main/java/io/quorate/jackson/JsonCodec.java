@@ -10,10 +10,7 @@ import io.quorate.core.codec.evolution.EvolvingCodec;
 import java.lang.reflect.Type;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.StreamWriteFeature;
@@ -27,12 +24,18 @@ import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.ObjectReader;
 import tools.jackson.databind.ObjectWriter;
 import tools.jackson.databind.SerializationFeature;
+import tools.jackson.databind.cfg.CoercionAction;
+import tools.jackson.databind.cfg.CoercionInputShape;
 import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.cfg.MapperConfig;
+import tools.jackson.databind.cfg.MutableCoercionConfig;
+import tools.jackson.databind.exc.MismatchedInputException;
 import tools.jackson.databind.introspect.Annotated;
 import tools.jackson.databind.introspect.AnnotationIntrospectorPair;
+import tools.jackson.databind.introspect.NopAnnotationIntrospector;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.module.SimpleModule;
+import tools.jackson.databind.type.LogicalType;
 
 /**
  * Writes values as JSON in UTF-8, and reads all remaining bytes as one value. Thread-safe.
@@ -40,13 +43,15 @@ import tools.jackson.databind.module.SimpleModule;
  * <p>Fields, map entries and the elements of sets are sorted, and absent fields are omitted, so
  * that equal values have equal bytes. A field that is declared as a linked set or map, or has a
  * comparator, is refused if that would change its order. Missing fields get their type's default.
- * Unknown fields are ignored, unless they look like the former name of a missing field. A
- * conditional write to a strong store keeps them.
+ * Unknown fields are ignored, and a conditional write to a strong store keeps them. An object that
+ * both lacks a field and has an unknown one is refused, since that field may have been renamed.
  *
  * <p>As the value of a store or a typed topic, in a Raft group, and through {@link #forValues}, an
- * object also has its null fields, and is refused if it lacks any field and has an unknown one. A
- * direct call may be for a key, whose bytes must not change. It refuses only a missing number or
- * boolean, and logs a warning about another field.
+ * object is written with all its fields, regardless of {@code @JsonInclude}, unless its class
+ * cannot read them back. Older code can then read it after a field was added. Any other call may be
+ * for a key, whose bytes must not change. Null fields stay omitted there, so an object is refused
+ * only if the unknown field's value fits the type of a missing field. A field that gets both
+ * another name and an incompatible type counts as one removed and one new field.
  *
  * <p>Each value is read back when it is written. A value that would change is refused with an
  * {@link IllegalArgumentException} that names the type and the field.
@@ -55,11 +60,9 @@ import tools.jackson.databind.module.SimpleModule;
  * version, or if the value exceeds 16 KiB.
  */
 public final class JsonCodec<T> implements EvolvingCodec<T> {
-  private static final Logger log = LoggerFactory.getLogger(JsonCodec.class);
-
   private final String typeName;
   private final BeanFieldRecorder beans = new BeanFieldRecorder();
-  private final AtomicBoolean warned = new AtomicBoolean();
+  private final AliasRecorder aliases = new AliasRecorder();
   private final JsonMapper mapper;
   private final ObjectReader reader;
   private final ObjectWriter writer;
@@ -67,26 +70,44 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
   /** Reports unknown fields even for a class that ignores them. */
   private final ObjectReader inspector;
 
+  /** Reads no number or boolean as a text. */
+  private final ObjectReader exactReader;
+
   private final Type type;
   private final Consumer<JsonMapper.Builder> settings;
-  private final boolean hasAllFields;
+
+  /** The codec from which this one was derived to write all fields; otherwise null. */
+  private final JsonCodec<T> sparse;
 
   /** Null until a component has asked for it. Guarded by this. */
   private JsonCodec<T> withAllFields;
 
-  private JsonCodec(Type type, Consumer<JsonMapper.Builder> settings, boolean hasAllFields) {
+  private JsonCodec(Type type, Consumer<JsonMapper.Builder> settings, JsonCodec<T> sparse) {
     this.type = type;
     this.settings = settings;
-    this.hasAllFields = hasAllFields;
-    JsonMapper.Builder builder =
-        builder(hasAllFields ? JsonInclude.Include.ALWAYS : JsonInclude.Include.NON_ABSENT);
+    this.sparse = sparse;
+    JsonMapper.Builder builder = builder();
     settings.accept(builder);
-    builder.addModule(new SimpleModule("quorate-bean-fields").setSerializerModifier(beans));
-    this.mapper = builder.addHandler(new UnknownFieldCheck.Collector()).build();
+    if (sparse != null) {
+      builder.annotationIntrospector(
+          AnnotationIntrospector.pair(
+              new AllFieldsIntrospector(), builder.annotationIntrospector()));
+    }
+    builder.addModule(
+        new SimpleModule("quorate-bean-fields")
+            .setSerializerModifier(beans)
+            .setDeserializerModifier(aliases));
+    this.mapper = builder.addHandler(new UnknownFieldCollector()).build();
     JavaType resolved = mapper.constructType(type);
     this.typeName = type.getTypeName();
     this.reader = mapper.readerFor(resolved);
     this.writer = mapper.writerFor(resolved);
+    this.exactReader =
+        mapper
+            .rebuild()
+            .withCoercionConfig(LogicalType.Textual, JsonCodec::refuseScalars)
+            .build()
+            .readerFor(resolved);
     this.inspector =
         mapper
             .rebuild()
@@ -116,17 +137,18 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
       throw new IllegalArgumentException(
           type.getName() + " is generic: pass a TypeReference with its type arguments");
     }
-    return new JsonCodec<>(type, settings, false);
+    return new JsonCodec<>(type, settings, null);
   }
 
   /** Returns a codec for a generic type with further settings, the same on all nodes. */
   public static <T> Codec<T> of(TypeReference<T> type, Consumer<JsonMapper.Builder> settings) {
-    return new JsonCodec<>(type.getType(), settings, false);
+    return new JsonCodec<>(type.getType(), settings, null);
   }
 
   /**
-   * Returns {@code json} in the form that stores use for values: it writes null fields, and refuses
-   * every renamed field. Use it for values that you encode yourself, and never for keys.
+   * Returns {@code json} in the form that stores use for values: it writes null fields, so that
+   * older code can tell a new field from a renamed one. Use it for values that you encode yourself
+   * or through another codec, and never for keys.
    *
    * @param json a result of {@code of}
    * @since 0.5.0
@@ -138,7 +160,7 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
     return own.withAllFields();
   }
 
-  private static JsonMapper.Builder builder(JsonInclude.Include fields) {
+  private static JsonMapper.Builder builder() {
     // Jackson writes longer texts than it reads by default. Stores limit the size of values.
     StreamReadConstraints lengths =
         StreamReadConstraints.builder()
@@ -154,8 +176,8 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
         .enable(SerializationFeature.FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY)
         // The JDK's text for some doubles differs between its versions.
         .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
-        .changeDefaultPropertyInclusion(
-            all -> JsonInclude.Value.construct(fields, JsonInclude.Include.ALWAYS))
+        .changeDefaultPropertyInclusion(all ->
+            JsonInclude.Value.construct(JsonInclude.Include.NON_ABSENT, JsonInclude.Include.ALWAYS))
         .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
         .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
         .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
@@ -171,6 +193,18 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
 
   @Override
   public byte[] encode(T value) {
+    try {
+      return checkedJson(value);
+    } catch (IllegalArgumentException refused) {
+      if (sparse == null) {
+        throw refused;
+      }
+      // A setter may refuse or change an explicit null, but is not called for an omitted field.
+      return sparse.checkedJson(value);
+    }
+  }
+
+  private byte[] checkedJson(T value) {
     try {
       byte[] json = writer.writeValueAsBytes(Objects.requireNonNull(value, "value"));
       requireSame(value, json);
@@ -220,16 +254,16 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
     T value;
     try {
       byte[] json = in.bytes(in.remaining());
-      UnknownFieldCheck unknown = new UnknownFieldCheck(reader.getValueType().getRawClass());
-      value = reader.withAttribute(UnknownFieldCheck.class, unknown).readValue(json);
-      unknown.check(mapper, json, warned);
-      if (!unknown.allNames.isEmpty()) {
+      UnknownFieldCollector.Result<T> read = UnknownFieldCollector.read(reader, json);
+      value = read.value();
+      if (!read.unknownNames().isEmpty()) {
         JsonNode stored = StoredJson.parse(mapper, json);
-        StoredJson comparison = new StoredJson(typeName, unknown.allNames);
-        comparison.requireNoRenaming(stored, knownPart(value), hasAllFields);
-        if (!hasAllFields && !warned.get()) {
-          warnOfRenaming(comparison, stored, value);
-        }
+        // A writer of all fields has omitted none, so the types of the fields need no trial.
+        new RenamingCheck(
+                new StoredJson(typeName, read.unknownNames()),
+                aliases,
+                () -> sparse == null && isMismatched(stored))
+            .check(stored, withAllFields().knownPart(value));
       }
     } catch (JacksonException e) {
       MalformedException malformed =
@@ -243,18 +277,21 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
     return value;
   }
 
-  /** Without null fields, a renamed field looks like a new one beside a field that was null. */
-  private void warnOfRenaming(StoredJson comparison, JsonNode stored, T value) {
+  private boolean isMismatched(JsonNode json) {
     try {
-      comparison.requireNoRenaming(stored, withAllFields().knownPart(value), true);
-    } catch (MalformedException doubt) {
-      if (!warned.getAndSet(true)) {
-        log.warn(
-            "field reads as null and may have been renamed; JsonCodec.forValues refuses it"
-                + " reason={}",
-            doubt.getMessage());
-      }
+      exactReader.readValue(mapper.writeValueAsBytes(json));
+      return false;
+    } catch (JacksonException e) {
+      // A constructor that refuses a combination of values says nothing about their types.
+      return e instanceof MismatchedInputException;
     }
+  }
+
+  private static void refuseScalars(MutableCoercionConfig texts) {
+    texts
+        .setCoercion(CoercionInputShape.Integer, CoercionAction.Fail)
+        .setCoercion(CoercionInputShape.Float, CoercionAction.Fail)
+        .setCoercion(CoercionInputShape.Boolean, CoercionAction.Fail);
   }
 
   private JsonNode knownPart(T value) {
@@ -265,7 +302,7 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
   @Override
   public synchronized JsonCodec<T> withAllFields() {
     if (withAllFields == null) {
-      withAllFields = hasAllFields ? this : new JsonCodec<>(type, settings, true);
+      withAllFields = sparse != null ? this : new JsonCodec<>(type, settings, this);
     }
     return withAllFields;
   }
@@ -273,21 +310,20 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
   /** For the stores of this library. */
   @Override
   public byte[] keepUnknownFields(byte[] former, byte[] next) {
-    UnknownFieldCheck unknown = new UnknownFieldCheck(reader.getValueType().getRawClass());
-    T value;
+    UnknownFieldCollector.Result<T> read;
     try {
-      value = inspector.withAttribute(UnknownFieldCheck.class, unknown).readValue(former);
+      read = UnknownFieldCollector.read(inspector, former);
     } catch (JacksonException otherType) {
       // The caller cannot have derived its value from this one, so it replaces the value on
       // purpose.
       return next;
     }
-    if (unknown.allNames.isEmpty()) {
+    if (read.unknownNames().isEmpty()) {
       return next;
     }
     JsonNode merged = StoredJson.parse(mapper, next);
-    new StoredJson(typeName, unknown.allNames)
-        .copyUnknownFields(StoredJson.parse(mapper, former), knownPart(value), merged);
+    new StoredJson(typeName, read.unknownNames())
+        .copyUnknownFields(StoredJson.parse(mapper, former), knownPart(read.value()), merged);
     return mapper.writeValueAsBytes(merged);
   }
 
@@ -300,6 +336,16 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
   @Override
   public String toString() {
     return "JsonCodec of " + typeName;
+  }
+
+  /** Includes every field, whatever the annotations and settings say. */
+  private static final class AllFieldsIntrospector extends NopAnnotationIntrospector {
+    private static final long serialVersionUID = 1;
+
+    @Override
+    public JsonInclude.Value findPropertyInclusion(MapperConfig<?> config, Annotated annotated) {
+      return JsonInclude.Value.empty().withValueInclusion(JsonInclude.Include.ALWAYS);
+    }
   }
 
   /** Disregards {@code ignoreUnknown}, but not the names that a class declares as ignored. */

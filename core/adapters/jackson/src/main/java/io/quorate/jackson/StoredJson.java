@@ -1,20 +1,17 @@
 package io.quorate.jackson;
 
 import io.quorate.core.argument.Text;
-import io.quorate.core.codec.MalformedException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.JsonNodeFactory;
-import tools.jackson.databind.node.JsonNodeType;
 import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.util.RawValue;
 
@@ -61,67 +58,8 @@ record StoredJson(String type, Set<String> unknownNames) {
     }
   }
 
-  /**
-   * Refuses an object that lacks a field, and has an unknown one.
-   *
-   * @param hasAllFields false if writers omit null fields. Then only a missing number or boolean
-   *     counts, beside an unknown field of that kind
-   */
-  void requireNoRenaming(JsonNode stored, JsonNode known, boolean hasAllFields) {
-    if (stored.isArray() && known.isArray()) {
-      for (int i = 0; i < stored.size(); i++) {
-        JsonNode element = stored.get(i);
-        counterpart(element, i, known)
-            .ifPresent(its -> requireNoRenaming(element, its, hasAllFields));
-      }
-      return;
-    }
-    for (Map.Entry<String, JsonNode> field : known.properties()) {
-      if (stored.has(field.getKey())) {
-        requireNoRenaming(stored.get(field.getKey()), field.getValue(), hasAllFields);
-      } else if (hasAllFields) {
-        requireNotRenamed(field.getKey(), stored, known, unknown -> !unknown.isNull());
-      } else if (isDefault(field.getValue())) {
-        JsonNodeType kind = field.getValue().getNodeType();
-        requireNotRenamed(field.getKey(), stored, known, unknown -> unknown.getNodeType() == kind);
-      }
-    }
-  }
-
-  private static boolean isDefault(JsonNode value) {
-    return !value.isContainer() && List.of("0", "0.0", "false").contains(value.toString());
-  }
-
-  private void requireNotRenamed(
-      String missing, JsonNode stored, JsonNode known, Predicate<JsonNode> mayBeIts) {
-    JsonNode read = known.get(missing);
-    List<String> others = stored.propertyNames().stream().filter(name -> !known.has(name)).toList();
-    // An alias may have supplied the value.
-    if (others.stream()
-        .anyMatch(name -> !unknownNames.contains(name) && stored.get(name).equals(read))) {
-      return;
-    }
-    for (String name : others) {
-      if (unknownNames.contains(name) && mayBeIts.test(stored.get(name))) {
-        String quoted = Text.quote(name);
-        throw new MalformedException(
-            "cannot read "
-                + type
-                + " from JSON: it lacks the field "
-                + Text.quote(missing)
-                + ", and has the unknown field "
-                + quoted
-                + ". If that field was renamed, add @JsonAlias("
-                + quoted
-                + ") to the new one. If it was removed, add @JsonIgnoreProperties("
-                + quoted
-                + ") to its class");
-      }
-    }
-  }
-
   /** The element of {@code known} that was read from {@code stored}. A set may have a new order. */
-  private static Optional<JsonNode> counterpart(JsonNode stored, int index, JsonNode known) {
+  static Optional<JsonNode> counterpart(JsonNode stored, int index, JsonNode known) {
     for (int i = 0; i < known.size() && stored.isContainer(); i++) {
       JsonNode candidate = known.get((index + i) % known.size());
       if (stored.properties().stream()

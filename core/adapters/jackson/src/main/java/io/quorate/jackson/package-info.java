@@ -11,10 +11,8 @@
  * unknown field. If a key type has changed, strong and sharded stores fail their first calls,
  * although such a write may have taken effect. The other stores never become ready.
  *
- * <p>A value whose fields are all unknown probably has another type. The codec refuses it if the
- * class has a primitive field, and otherwise reads it and logs one warning. Jackson's annotation
- * {@code JsonIgnoreProperties(ignoreUnknown = true)} turns off this check, and the check for
- * renamed fields.
+ * <p>The check for renamed fields also refuses most values of another type. Jackson's annotation
+ * {@code JsonIgnoreProperties(ignoreUnknown = true)} turns it off.
  *
  * <p>The codec also works with the older Jackson 3 that Spring Boot 4.2 manages.
  */

@@ -6,10 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonAlias;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.codec.evolution.EvolvingCodec;
+import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Values that another version of their class has written. */
@@ -59,6 +63,118 @@ class ChangedTypeTest {
 
     assertThat(read(Aliased.class, line)).isEqualTo(new Aliased("tea", 450));
     assertThat(read(Reduced.class, line)).isEqualTo(new Reduced("tea", 0));
+  }
+
+  record Offer(String text, BigDecimal price, Boolean open, Optional<String> note, Line line) {}
+
+  @Test
+  void a_direct_call_refuses_a_renamed_field_of_any_type() {
+    String offer =
+        "{'line':{'item':'tea','price':1},'note':'hot','open':true,'price':1.5,'text':'tea'}";
+    assertThat(read(Offer.class, offer).line()).isEqualTo(TEA);
+
+    for (String field : List.of("line", "item", "note", "open", "price", "text")) {
+      assertThatThrownBy(() -> read(Offer.class, offer.replace("'" + field + "'", "'former'")))
+          .isInstanceOf(MalformedException.class)
+          .hasMessageContainingAll('"' + field + '"', "@JsonAlias(\"former\")");
+    }
+  }
+
+  @Test
+  void a_new_field_is_read_beside_omitted_ones_of_other_types_except_in_a_value() {
+    String sale = "{'buyer':{'visits':3},'seller':{'tags':['new'],'verified':true}}";
+
+    assertThat(read(Sale.class, sale)).isEqualTo(new Sale(new Buyer(null), new Seller(null)));
+    assertThatThrownBy(() -> JsonCodec.forValues(JsonCodec.of(Sale.class)).decode(json(sale)))
+        .hasMessageContaining("@JsonAlias(\"visits\")");
+  }
+
+  record Position(Double latitude, Double longitude) {
+    Position {
+      if ((latitude == null) != (longitude == null)) {
+        throw new IllegalArgumentException("half a position");
+      }
+    }
+  }
+
+  @Test
+  void fields_that_are_only_valid_together_are_refused_when_both_are_renamed() {
+    assertThatThrownBy(() -> read(Position.class, "{'lat':1.5,'lon':2.5}"))
+        .hasMessageContaining("@JsonAlias(\"lat\")");
+  }
+
+  record Single(long price) {}
+
+  @Test
+  void the_only_field_of_a_type_gets_the_same_remedy() {
+    assertThatThrownBy(() -> read(Single.class, "{'cents':450}"))
+        .hasMessageContaining("@JsonAlias(\"cents\")");
+  }
+
+  @JsonIgnoreProperties("fax")
+  record Contact(String email, @JsonAlias("tel") String phone, @JsonAlias("cart") Cart basket) {}
+
+  @Test
+  void an_annotation_explains_only_its_own_field() {
+    for (String contact :
+        List.of(
+            "{'basket':null,'mail':'a@b','tel':null}",
+            "{'basket':null,'fax':null,'mail':'a@b','phone':null}",
+            "{'cart':{'mail':'a@b'},'email':null,'phone':null}")) {
+      assertThatThrownBy(() -> read(Contact.class, contact))
+          .hasMessageContaining("@JsonAlias(\"mail\")");
+    }
+    assertThat(read(Contact.class, "{'cart':{'user':'ada'},'email':null,'new':1,'tel':null}"))
+        .isEqualTo(new Contact(null, null, new Cart("ada", null, null)));
+  }
+
+  record Seller(String email) {}
+
+  record Buyer(@JsonAlias("mail") String email) {}
+
+  record Sale(Buyer buyer, Seller seller) {}
+
+  @Test
+  void an_alias_does_not_explain_the_field_of_another_class() {
+    assertThatThrownBy(() -> read(Sale.class, "{'buyer':{'mail':'a@b'},'seller':{'mail':'c@d'}}"))
+        .hasMessageContaining("@JsonAlias(\"mail\")");
+  }
+
+  static final class Tagged {
+    private List<String> tags;
+
+    public List<String> getTags() {
+      return tags;
+    }
+
+    public void setTags(List<String> tags) {
+      this.tags = List.copyOf(tags);
+    }
+  }
+
+  @Test
+  void a_value_omits_its_nulls_if_a_setter_refuses_them() {
+    assertThat(JsonCodec.forValues(JsonCodec.of(Tagged.class)).encode(new Tagged()))
+        .isEqualTo(json("{}"));
+  }
+
+  @JsonInclude(JsonInclude.Include.NON_NULL)
+  record Sparse(String name, String email) {}
+
+  @JsonInclude(JsonInclude.Include.NON_NULL)
+  record NewSparse(String name, String email, String nickname) {}
+
+  @Test
+  void a_class_that_omits_nulls_tells_a_renamed_field_from_a_new_one_and_keeps_its_keys() {
+    Codec<Sparse> values = JsonCodec.forValues(JsonCodec.of(Sparse.class));
+    Codec<NewSparse> newer = JsonCodec.of(NewSparse.class);
+    NewSparse ada = new NewSparse("Ada", null, "Countess");
+
+    assertThatThrownBy(() -> values.decode(json("{'mail':'a@b','name':'Ada'}")))
+        .hasMessageContaining("@JsonAlias(\"mail\")");
+    assertThat(values.decode(JsonCodec.forValues(newer).encode(ada)))
+        .isEqualTo(new Sparse("Ada", null));
+    assertThat(newer.encode(ada)).isEqualTo(json("{'name':'Ada','nickname':'Countess'}"));
   }
 
   @Test

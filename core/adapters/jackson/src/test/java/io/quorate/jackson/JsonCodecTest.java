@@ -174,7 +174,8 @@ class JsonCodecTest {
         .isInstanceOf(MalformedException.class)
         .hasMessageContainingAll("Old", "radius");
     assertThat(JsonCodec.of(Lenient.class).decode(circle)).isEqualTo(new Lenient(0));
-    assertThat(JsonCodec.of(Drawing.class).decode(circle)).isEqualTo(new Drawing(null, null, null));
+    assertThatThrownBy(() -> JsonCodec.of(Drawing.class).decode(circle))
+        .hasMessageContainingAll("Drawing", "radius");
     assertThat(JsonCodec.of(Hidden.class).decode("{}".getBytes(UTF_8)).value()).isNull();
   }
 
