@@ -58,14 +58,14 @@ class ReductionMutantsTest {
         bug(
             "the shard of a worker that is lost in its gradient stays assigned",
             "core.LockStepScheduler",
-            "boolean owned = assignments.abandon(worker);",
-            "boolean owned = false;",
+            "assignments.abandon(worker);",
+            "",
             "not within"),
         bug(
             "an exchange counts although a member has frozen in it",
-            "core.LockStepScheduler",
+            "core.ArrayScheduler",
             "repeat(SLOW, nowNanos);",
-            "gathered(new MasterCore.Gathered(reduction, nowNanos));",
+            "gathered(new MasterCore.Gathered(round, nowNanos));",
             "bits of the model"),
         bug(
             "a worker that has missed a commit keeps its parameters",

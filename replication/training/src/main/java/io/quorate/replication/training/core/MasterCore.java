@@ -104,7 +104,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     if (settings.replicas().isPresent()) {
       this.scheduler = new ReplicaScheduler(settings, state, effects, nowNanos);
     } else if (options.sync().isLockStep()) {
-      this.scheduler = new LockStepScheduler(settings, state, effects, nowNanos);
+      this.scheduler = new ArrayScheduler(settings, state, effects, nowNanos);
     } else {
       this.scheduler = new FreeRun(settings, state, effects, nowNanos);
     }
@@ -120,7 +120,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       case Numbered numbered -> admission.requireRun(numbered.run());
       case UsedUp used -> {
         buffers.usedUp(used.results());
-        if (scheduler instanceof LockStepScheduler steps) {
+        if (scheduler instanceof ArrayScheduler steps) {
           steps.usedUp(used.results().size());
           handOut(lastNanos);
         }
@@ -135,9 +135,9 @@ public final class MasterCore implements MasterInputs, MasterEffects {
           handOut(gone.nowNanos());
         }
       }
-      case Gathered gathered -> ((LockStepScheduler) scheduler).gathered(gathered);
+      case Gathered gathered -> ((ArrayScheduler) scheduler).gathered(gathered);
       case GatherFailed failed -> {
-        ((LockStepScheduler) scheduler).gatherFailed(failed);
+        ((ArrayScheduler) scheduler).gatherFailed(failed);
         handOut(failed.nowNanos());
       }
       case RosterAnswered answer -> {
@@ -259,7 +259,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       scheduler.peers.offer(worker, offer);
       return new TrainingMessage.Taken();
     } else if (message instanceof PeerMessage.Leaving
-        && scheduler instanceof LockStepScheduler steps) {
+        && scheduler instanceof ArrayScheduler steps) {
       leaving.add(worker);
       return new PeerMessage.Handover(term, steps.leave(worker));
     } else if (message instanceof PeerMessage.Ready ready
@@ -391,7 +391,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       if (fetch.count() < scheduler.parameters()) {
         failureDetector.piece(asked.nowNanos());
       }
-      if (scheduler instanceof LockStepScheduler steps) {
+      if (scheduler instanceof ArrayScheduler steps) {
         steps.fetched(asked.from(), fetch);
       }
       scheduler.sent(Float.BYTES * fetch.count());
@@ -406,7 +406,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     if (piece) {
       failureDetector.piece(asked.nowNanos());
     }
-    if (part.from() == 0 && scheduler instanceof LockStepScheduler steps) {
+    if (part.from() == 0 && scheduler instanceof ArrayScheduler steps) {
       steps.beginDelivery(asked.from(), work, asked.nowNanos());
     }
     boolean expected = leaving.contains(asked.from()) ? work.isHandover() : scheduler.isKnown(work);
@@ -434,7 +434,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
           "result came in pieces that do not fit or has a bad checksum",
           asked.nowNanos());
     } else if (outcome == PartBuffer.Outcome.WHOLE && work.isHandover()) {
-      if (scheduler instanceof LockStepScheduler steps) {
+      if (scheduler instanceof ArrayScheduler steps) {
         steps.handOver(asked.from(), work, buffers.take(place).gradient());
       }
     } else if (outcome == PartBuffer.Outcome.WHOLE) {
@@ -452,7 +452,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   }
 
   private void tick(long nowNanos) {
-    if (scheduler instanceof LockStepScheduler steps && steps.isExchanging()) {
+    if (scheduler instanceof ArrayScheduler steps && steps.isExchanging(steps.round)) {
       failureDetector.piece(nowNanos);
     }
     List<NodeId> unreachable =

@@ -1,10 +1,10 @@
 package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
-import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.core.TrainingMessage.Task;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -12,8 +12,8 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Schedules a job of replicas, whose master has no vectors. A round has the tasks, the roster and
- * the commit of a round among workers on arrays. A failed round is repeated without its culprit.
+ * The steps of a job of replicas, whose master has no vectors. A failed round is repeated without
+ * its culprit. Rounds begin at a random number, and so identify a state.
  *
  * <p>Invariants:
  *
@@ -28,50 +28,24 @@ import java.util.TreeSet;
  *
  * <p>Before its first commit, the master adopts the state of a replica that is ahead of its own.
  */
-final class ReplicaScheduler extends TrainingStepScheduler {
-  private enum Phase {
-    /** No work of this round has been assigned. */
-    NEW,
-    /** Workers compute, and hold their results. */
-    HOLDING,
-    /** All results are held, and the members exchange their sums. */
-    GATHERING,
-    /** The master's own replica copies a newer state, or waits until its source is free. */
-    ADOPTING
-  }
-
+final class ReplicaScheduler extends LockStepScheduler {
   private final NodeId own;
   private final int parameters;
-  private final ShardAssignmentTable assignments;
   private final ReplicaTracker replicas = new ReplicaTracker();
   private final CopyWaitPolicy copyWait;
-  private Phase phase = Phase.NEW;
 
   /** The stamp of the present state. */
   private ReplicaStamp stamp;
 
-  /** The number of the present round. It begins at a random value, and so identifies a state. */
-  private long round;
-
   private long copies;
 
-  /** The remaining members of the last exchange, and those among them that lack the total. */
-  private final Set<NodeId> members = new TreeSet<>();
-
+  /** The members that lack the total. */
   private final Set<NodeId> awaited = new TreeSet<>();
 
   /** The time at which the master's own replica last answered a roster. */
   private long ownTotalNanos;
 
-  /** The failures of each shard in this step; empty if there was none. */
-  private int[] failures = {};
-
-  private boolean isSaved;
   private boolean hasCommitted;
-  private boolean finishing;
-
-  /** The cause of the last repetition of this step; empty if there was none. */
-  private String repetition = "";
 
   ReplicaScheduler(
       MasterSettings settings,
@@ -84,8 +58,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     this.parameters = start.parameters();
     this.stamp = start.stamp();
     this.round = start.firstRound();
-    this.isSaved = start.isSaved();
-    this.assignments = new ShardAssignmentTable(options);
+    this.savedStep = start.isSaved() ? state.step() : -1;
     this.copyWait = new CopyWaitPolicy(options.limits(), nowNanos);
     if (state.step() >= lastStep) {
       finish();
@@ -116,43 +89,36 @@ final class ReplicaScheduler extends TrainingStepScheduler {
   /** The replicas that can take the present step. */
   private List<NodeId> present(long nowNanos) {
     return peers.active().stream()
-        .filter(worker -> isAvailable(worker, nowNanos) && isCurrent(worker))
+        .filter(worker -> mayHold(worker, nowNanos))
         .toList();
   }
 
   @Override
-  Optional<Task> assign(NodeId worker, int lane, int available, long nowNanos) {
-    if (isOver()
-        || isBusy()
-        || !isAvailable(worker, nowNanos)
-        || !isAvailable(own, nowNanos)
-        || beginAdoption(nowNanos)) {
-      return Optional.empty();
+  boolean admit(NodeId worker, long nowNanos) {
+    if (!isAvailable(worker, nowNanos) || !isAvailable(own, nowNanos) || beginAdoption(nowNanos)) {
+      return false;
     }
     if (!isCurrent(worker)) {
       copy(worker, own, stamp);
-      return Optional.empty();
+      return false;
     }
-    if (phase == Phase.NEW) {
-      List<NodeId> owners =
-          present(nowNanos).stream()
-              .filter(each -> suspensions.admits(each, workers))
-              .limit(options.shards())
-              .toList();
-      assignments.divide(owners, members, 0, nowNanos);
-      phase = Phase.HOLDING;
-    }
-    return assignments
-        .assign(worker, lane, term, state.step(), options.shards(), nowNanos)
-        .map(given -> {
-          given.slow().ifPresent(tally::copyStarted);
-          return new Task(given.work(), state.step(), false, false, round, false);
-        });
+    return true;
   }
 
-  /** Returns whether the state may be changing, so that it can neither be used nor saved. */
-  private boolean isBusy() {
-    return phase == Phase.GATHERING || phase == Phase.ADOPTING;
+  @Override
+  boolean open(long nowNanos) {
+    assignments.divide(owners(present(nowNanos).stream()), members, 0, nowNanos);
+    return true;
+  }
+
+  @Override
+  Task task(Work work, long held) {
+    return new Task(work, state.step(), false, false, held, false);
+  }
+
+  @Override
+  boolean canSave() {
+    return !isBusy();
   }
 
   private Optional<Map.Entry<NodeId, ReplicaStamp>> ahead() {
@@ -166,7 +132,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
       return false;
     }
     beginRound();
-    phase = Phase.ADOPTING;
+    phase = Phase.CHANGING;
     chooseSource(nowNanos);
     return true;
   }
@@ -256,52 +222,32 @@ final class ReplicaScheduler extends TrainingStepScheduler {
   }
 
   @Override
-  boolean hold(NodeId worker, PeerMessage.Ready ready, long nowNanos) {
-    Work work = ready.work();
-    if (phase != Phase.HOLDING
-        || ready.round() != round
-        || !isAvailable(worker, nowNanos)
-        || !isCurrent(worker)
-        || !assignments.isKnown(work)) {
-      return false;
-    }
-    Loss loss = new Loss(ready.lossSum(), ready.weight());
-    ShardResult result = ShardResult.header(work.shard(), worker, loss, ready.crc());
-    boolean counts = count(assignments.deliver(work, result, nowNanos), work, result);
-    gatherIfReady(nowNanos);
-    return counts;
+  boolean mayHold(NodeId worker, long nowNanos) {
+    return isAvailable(worker, nowNanos) && isCurrent(worker);
   }
 
-  private boolean hasAllResults() {
-    return phase == Phase.HOLDING && assignments.done() == options.shards();
+  @Override
+  Collection<NodeId> chooseMembers(long nowNanos) {
+    boolean isReady = replicas.copying().isEmpty() && isAvailable(own, nowNanos);
+    return isReady ? present(nowNanos) : List.of();
   }
 
-  private void gatherIfReady(long nowNanos) {
-    if (!hasAllResults() || !replicas.copying().isEmpty() || !isAvailable(own, nowNanos)) {
-      return;
-    }
-    List<NodeId> all = present(nowNanos);
-    phase = Phase.GATHERING;
-    members.clear();
-    members.addAll(all);
+  @Override
+  void gather(List<PeerMessage.Member> roster, long nowNanos) {
     awaited.clear();
-    awaited.addAll(all);
+    awaited.addAll(members);
+    List<Integer> holders =
+        assignments.holders().stream().map(List.copyOf(members)::indexOf).toList();
     effects.add(
         new MasterCore.GatherReplicas(
             new ReplicaMessage.HolderRoster(
-                new PeerMessage.Round(term, state.step(), round),
-                all.stream().map(peers::member).toList(),
-                assignments.holders().stream().map(all::indexOf).toList(),
-                stampAfter(state.step() + 1))));
+                roundId(), roster, holders, stampAfter(state.step() + 1))));
   }
 
   void answered(MasterCore.RosterAnswered answer) {
     NodeId member = answer.member();
     long nowNanos = answer.nowNanos();
-    if (isOver()
-        || phase != Phase.GATHERING
-        || answer.number() != round
-        || !awaited.remove(member)) {
+    if (!isExchanging(answer.number()) || !awaited.remove(member)) {
       return;
     }
     if (answer.blame().isEmpty()) {
@@ -319,7 +265,7 @@ final class ReplicaScheduler extends TrainingStepScheduler {
       exclude(culprit, reason, 0, nowNanos);
     }
     if (isNeeded(member)) {
-      repeat(reason);
+      repeat(reason, nowNanos);
     } else {
       drop(member, reason, nowNanos);
     }
@@ -345,13 +291,13 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     if (!awaited.isEmpty()) {
       return;
     }
-    assignments.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
+    countHeldResults();
     if (members.size() > 1) {
       tally.gathered((long) settings.order().entryBytes() * parameters);
     }
     effects.add(
         new MasterCore.CommitRound(
-            new PeerMessage.Round(term, state.step(), round),
+            roundId(),
             List.copyOf(members),
             tally.loss().weight()));
     stepped(tally.stats(state.step(), 0, 0, workers, nowNanos));
@@ -370,26 +316,14 @@ final class ReplicaScheduler extends TrainingStepScheduler {
 
   private void advance(ReplicaStamp next, long nowNanos) {
     stamp = next;
-    state = state.at(next.step());
-    isSaved = false;
-    repetition = "";
-    failures = new int[0];
-    tally = new StepTally(nowNanos);
+    advance(state.at(next.step()), true, nowNanos);
     copyWait.restart();
-    assignments.nextStep();
     suspensions.reduced();
   }
 
-  private void beginRound() {
-    assignments.reopenAll();
-    phase = Phase.NEW;
-    round++;
-  }
-
-  /** Takes the step again. The exchange overwrites the held results, so none is kept. */
-  private void repeat(String reason) {
-    repetition = "; it is repeated because " + reason;
-    beginRound();
+  @Override
+  void repeat(String reason, long nowNanos) {
+    super.repeat(reason, nowNanos);
     serveWaitingCalls();
   }
 
@@ -397,29 +331,6 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     serveRequest();
     if (finishing || state.step() >= lastStep) {
       finish();
-    }
-  }
-
-  private void save() {
-    isSaved = true;
-    save(state.step());
-  }
-
-  @Override
-  void serveRequest() {
-    if (isCheckpointDue() && !isBusy()) {
-      save();
-    }
-  }
-
-  @Override
-  void finish() {
-    finishing = true;
-    if (!isOver() && !isBusy()) {
-      if (!isSaved) {
-        save();
-      }
-      complete(state.step());
     }
   }
 
@@ -443,49 +354,22 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     drop(worker, "worker " + worker + " was lost", nowNanos);
   }
 
-  /** Takes {@code worker} out of the present round. */
-  private void drop(NodeId worker, String reason, long nowNanos) {
-    assignments.abandon(worker);
-    if (isOver()) {
-      return;
-    }
-    if (phase == Phase.HOLDING && assignments.isHolder(worker)) {
-      assignments.reopen(worker);
-    } else if (phase == Phase.GATHERING && isNeeded(worker)) {
-      repeat(reason);
-    } else if (phase == Phase.GATHERING && members.remove(worker)) {
-      awaited.remove(worker);
+  @Override
+  void loseMember(NodeId member, String reason, long nowNanos) {
+    if (isNeeded(member)) {
+      repeat(reason, nowNanos);
+    } else {
+      members.remove(member);
+      awaited.remove(member);
       commitIfReady(nowNanos);
-    }
-  }
-
-  @Override
-  void fail(NodeId worker, Work work, String reason, long nowNanos) {
-    assignments.fail(worker, work);
-    failures = failures.length == 0 ? new int[options.shards()] : failures;
-    survives(
-        new MasterCore.FailedWork(worker, state.step(), work.shard(), reason),
-        ++failures[work.shard()],
-        nowNanos);
-  }
-
-  @Override
-  boolean hasFailures(int shard) {
-    return failures.length > 0;
-  }
-
-  @Override
-  void broken(MasterCore.ReduceFailed failed) {
-    if (failed.number() == round) {
-      abort("step " + state.step() + ": " + failed.reason());
     }
   }
 
   @Override
   void tick(long nowNanos, int workers) {
     boolean awaitsJoiners = hasAllResults() && !replicas.copying().isEmpty();
-    copyWait.observe(awaitsJoiners || phase == Phase.ADOPTING, replicas.copying().size(), nowNanos);
-    if (phase == Phase.ADOPTING && !replicas.copying().contains(own)) {
+    copyWait.observe(awaitsJoiners || phase == Phase.CHANGING, replicas.copying().size(), nowNanos);
+    if (phase == Phase.CHANGING && !replicas.copying().contains(own)) {
       chooseSource(nowNanos);
     } else if (awaitsJoiners
         && copyWait.isOverdue(workNanos(nowNanos), present(nowNanos).size() < 2)) {
@@ -498,54 +382,31 @@ final class ReplicaScheduler extends TrainingStepScheduler {
     }
     if (workers == 0) {
       begin(nowNanos);
-    } else if (workNanos(nowNanos) > options.limits().stepTimeout().toNanos()) {
-      String limit = " took more than " + options.limits().stepTimeout();
-      abort("step " + state.step() + limit + ", still " + delay() + timeOutAdvice());
-    } else {
+    } else if (checkDuration(nowNanos)) {
       gatherIfReady(nowNanos);
-      noticeStall(tally.beganNanos(), nowNanos, () -> "step " + state.step() + " is " + delay());
     }
   }
 
-  /** The time of the present step, without its waits for copies. */
-  private long workNanos(long nowNanos) {
+  @Override
+  long workNanos(long nowNanos) {
     return nowNanos - tally.beganNanos() - copyWait.waitedNanos();
   }
 
-  private String delay() {
+  @Override
+  String delay() {
     if (phase == Phase.GATHERING) {
-      return "waiting for the total on " + awaited + repetition;
+      return "waiting for the total on " + awaited + repetition();
     }
-    if (phase == Phase.ADOPTING) {
+    if (phase == Phase.CHANGING) {
       return "waiting for the newer state of "
           + ahead().map(its -> its.getKey().value()).orElse("a lost worker");
     }
     return replicas.copying().isEmpty()
-        ? "missing: " + assignments.culprits() + repetition
+        ? missingResults()
         : "waiting for a copy of the state on " + replicas.copying();
   }
 
-  @Override
-  void forgetLane(NodeId worker, int lane) {
-    assignments.forgetLane(worker, lane);
-  }
-
-  @Override
-  boolean isWanted(NodeId worker, Work work) {
-    return work.step() == state.step() && assignments.isWanted(worker, work);
-  }
-
   // No vector passes through this master, so it knows no result that could be delivered.
-
-  @Override
-  boolean isKnown(Work work) {
-    return false;
-  }
-
-  @Override
-  boolean isDone(Work work) {
-    return false;
-  }
 
   @Override
   Optional<float[]> vector(long version, int vector) {

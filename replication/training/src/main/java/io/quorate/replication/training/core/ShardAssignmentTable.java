@@ -309,19 +309,10 @@ final class ShardAssignmentTable {
     shard.owner = Optional.empty();
   }
 
-  /**
-   * Releases the attempts and shards of a lost worker; returns whether the worker owned any shard.
-   */
-  boolean abandon(NodeId worker) {
-    boolean owned = false;
-    for (Shard shard : shards) {
-      shard.attempts.removeIf(attempt -> attempt.worker().equals(worker));
-      if (shard.owner.isPresent() && shard.owner.get().equals(worker)) {
-        shard.owner = Optional.empty();
-        owned = true;
-      }
-    }
-    return owned;
+  /** Releases the attempts and shards of a lost worker. */
+  void abandon(NodeId worker) {
+    interrupt(worker);
+    shardsOf(worker).forEach(this::release);
   }
 
   /** The same worker asks again for its lane's work: the former answer must have been lost. */

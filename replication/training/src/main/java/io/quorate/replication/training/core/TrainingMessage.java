@@ -132,6 +132,10 @@ public sealed interface TrainingMessage
     Task(Work work, long version, boolean checkpoint) {
       this(work, version, checkpoint, false, 0, false);
     }
+
+    public PeerMessage.Round roundId() {
+      return new PeerMessage.Round(work.term(), work.step(), round);
+    }
   }
 
   /** Nothing to do: ask again. */

@@ -15,7 +15,7 @@ import java.util.function.Supplier;
  * Schedules the steps of a job under its {@link SyncPolicy}: assigns work, and decides how results
  * change the state. A part of {@link MasterCore}, which tracks the workers. Pure.
  */
-abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun, ReplicaScheduler {
+abstract sealed class TrainingStepScheduler permits LockStepScheduler, FreeRun {
   /** The time without a completed step after which the job reports the cause. */
   private static final long STALL_NANOS = 60_000_000_000L;
 

@@ -4,12 +4,10 @@ import io.quorate.core.Environment;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.GradientCodec;
-import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.core.ByteArraySlice;
-import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
-import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import io.quorate.replication.training.core.TrainingMessage;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
@@ -174,13 +172,16 @@ final class ArrayLane<B> extends WorkerLane {
       return link.deliver(work, computed, () -> isCurrent(work), () -> pollAfter(work))
           .thenRun(() -> {});
     }
-    Loss loss = computed.loss();
-    CompletableFuture<Void> added =
-        replica.report(
-            new PeerMessage.Ready(work, task.round(), loss.sum(), loss.weight(), computed.crc()),
-            borrowed.get());
+    Optional<RoundSums<float[]>> sums = replica.sumsOf(task);
+    if (sums.isEmpty()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    float[] gradient = borrowed.get();
     borrowed = Optional.empty();
-    pollAfter(work);
-    return added;
+    // The next gradient reuses the array that an addition frees.
+    return sums.get()
+        .offer(
+            work.shard(), gradient, reportReady(work, task.round(), computed.loss(), computed.crc()))
+        .thenCompose(judged -> sums.get().added());
   }
 }

@@ -9,10 +9,9 @@ import io.quorate.replication.training.Replica;
 import io.quorate.replication.training.StepContext;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.ByteArraySlice;
-import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
-import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import io.quorate.replication.training.core.TrainingMessage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -109,13 +108,12 @@ final class ReplicaLane<B> extends WorkerLane {
   @Override
   CompletableFuture<Void> perform(TrainingMessage.Task task, Optional<ByteArraySlice> parameters) {
     Work work = task.work();
-    PeerMessage.Round id = new PeerMessage.Round(work.term(), work.step(), task.round());
     lastBatch = "none";
     cancelled = new CompletableFuture<>();
     return batch(new Position(link.joins(), work.step(), work.shard()))
         .handle((batch, failure) ->
             failure == null
-                ? session.enter(id).thenCompose(round -> compute(work, round, batch))
+                ? session.enter(task.roundId()).thenCompose(round -> compute(work, round, batch))
                 : failed(work, failure))
         .thenCompose(done -> done);
   }
@@ -212,13 +210,7 @@ final class ReplicaLane<B> extends WorkerLane {
       return CompletableFuture.allOf();
     }
     // A device need not repeat its bits, so copies of a gradient are not compared.
-    PeerMessage.Ready ready =
-        new PeerMessage.Ready(
-            work, round.id().number(), result.loss.sum(), result.loss.weight(), 0);
-    // If the gradient counts but the answer is lost, the exchange fails and the step is repeated.
-    CompletableFuture<Boolean> counts =
-        link.ask(ready).handle((answer, failure) -> answer instanceof TrainingMessage.Taken);
-    pollAfter(work);
-    return round.offer(work.shard(), result.sum, counts);
+    CompletableFuture<Boolean> counts = reportReady(work, round.id().number(), result.loss, 0);
+    return round.sums().offer(work.shard(), result.sum, counts);
   }
 }

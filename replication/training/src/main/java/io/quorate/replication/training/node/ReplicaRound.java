@@ -3,14 +3,14 @@ package io.quorate.replication.training.node;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.future.FutureCombinators;
-import io.quorate.replication.training.ReplicaVector;
 import io.quorate.replication.training.ReplicaVector.Precision;
+import io.quorate.replication.training.ReplicaVector;
 import io.quorate.replication.training.codec.BucketKernels;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ReplicaMessage;
 import io.quorate.replication.training.core.ReplicaStamp;
-import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.ShardSumTree.Subtree;
+import io.quorate.replication.training.core.ShardSumTree;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -29,7 +29,7 @@ import java.util.stream.Stream;
  * <p>The total overwrites this member's first sum. That is safe, since the total of a range exists
  * only after its owner has pulled that range. Owned by the event loop.
  */
-final class ReplicaRound {
+final class ReplicaRound implements RoundSums.Arithmetic<ReplicaAccess.Vector> {
   private final PeerMessage.Round id;
   private final NodeId self;
   private final ReplicaAccess access;
@@ -40,14 +40,7 @@ final class ReplicaRound {
   /** Runs whenever more values can be {@linkplain #find found}. */
   private final Runnable progress;
 
-  /** The sums of the largest subtrees whose shards count from this worker. */
-  private final Map<Subtree, ReplicaAccess.Vector> sums = new LinkedHashMap<>();
-
-  /** Completes when the master has judged all reported gradients. */
-  private CompletableFuture<?> judged = CompletableFuture.allOf();
-
-  /** Completes when the additions within {@link #sums} have ended. */
-  private CompletableFuture<?> added = CompletableFuture.allOf();
+  private final RoundSums<ReplicaAccess.Vector> sums;
 
   /** Present once the exchange has begun. */
   private Optional<ReplicaAccess.Vector> total = Optional.empty();
@@ -77,6 +70,7 @@ final class ReplicaRound {
     this.access = access;
     this.transfer = transfer;
     this.tree = tree;
+    this.sums = new RoundSums<>(tree, this);
     this.precision = tree.rounded() ? Precision.BFLOAT16 : Precision.FLOAT32;
   }
 
@@ -88,49 +82,35 @@ final class ReplicaRound {
     return precision;
   }
 
-  /** Takes over the gradient of {@code shard}, and adds it to the sums if it {@code counts}. */
-  CompletableFuture<Void> offer(
-      int shard, ReplicaAccess.Vector gradient, CompletableFuture<Boolean> counts) {
-    CompletableFuture<Void> taken =
-        counts.thenAccept(isWanted -> {
-          if (isWanted && !closed) {
-            if (tree.rounded()) {
-              added = access.change(replica -> gradient.use(this::round));
-            }
-            add(new Subtree(shard, shard + 1), gradient);
-          } else {
-            gradient.close();
-          }
-        });
-    judged = CompletableFuture.allOf(judged, taken);
-    return taken;
+  RoundSums<ReplicaAccess.Vector> sums() {
+    return sums;
   }
 
-  private void round(ReplicaVector values) {
+  @Override
+  public Optional<CompletableFuture<?>> round(ReplicaAccess.Vector gradient) {
+    return tree.rounded()
+        ? Optional.of(access.change(replica -> gradient.use(this::roundAll)))
+        : Optional.empty();
+  }
+
+  private void roundAll(ReplicaVector values) {
     values.round(0, access.size());
   }
 
-  private void add(Subtree node, ReplicaAccess.Vector vector) {
-    Optional<Subtree> parent = tree.parent(node);
-    Optional<ReplicaAccess.Vector> sibling = parent.map(both -> sums.remove(both.without(node)));
-    if (sibling.isEmpty()) {
-      Optional.ofNullable(sums.put(node, vector)).ifPresent(this::discard);
-      return;
-    }
-    added =
-        access.change(replica -> {
-          vector.use(sum -> sibling.get().use(sum::add));
-          sibling.get().close();
-          if (tree.rounded()) {
-            vector.use(this::round);
-          }
-        });
-    add(parent.get(), vector);
+  @Override
+  public CompletableFuture<?> add(ReplicaAccess.Vector sum, ReplicaAccess.Vector sibling) {
+    return access.change(replica -> {
+      sum.use(values -> sibling.use(values::add));
+      sibling.close();
+      if (tree.rounded()) {
+        sum.use(this::roundAll);
+      }
+    });
   }
 
-  /** Closes a sum after its additions. */
-  private void discard(ReplicaAccess.Vector vector) {
-    added.whenComplete((done, failure) -> vector.close());
+  @Override
+  public void free(ReplicaAccess.Vector vector) {
+    vector.close();
   }
 
   /** Completes once this member has the total. */
@@ -141,15 +121,11 @@ final class ReplicaRound {
     hasRoster = true;
     Map<Subtree, NodeId> parts = tree.parts(roster.holderIds());
     // A member that is alone need not wait for its additions, since the update follows them.
-    return judged
-        .thenCompose(all -> roster.members().size() == 1 ? CompletableFuture.allOf() : settled())
+    return sums.judged()
+        .thenCompose(all -> roster.members().size() == 1 ? CompletableFuture.allOf() : sums.added())
         .thenCompose(all -> room(parts))
         .thenCompose(room -> exchange(parts, room))
         .thenRun(() -> next = Optional.of(roster.next()));
-  }
-
-  private CompletableFuture<Void> settled() {
-    return added.thenRun(() -> {});
   }
 
   private Stream<Subtree> own(Map<Subtree, NodeId> parts) {
@@ -158,12 +134,12 @@ final class ReplicaRound {
 
   /** The vector for the total. */
   private CompletableFuture<ReplicaAccess.Vector> room(Map<Subtree, NodeId> parts) {
-    if (closed || !own(parts).allMatch(sums::containsKey)) {
+    if (closed || !own(parts).allMatch(sums.parts()::containsKey)) {
       throw new RefusedException("a gradient that counts is missing");
     }
     return own(parts)
         .findFirst()
-        .map(first -> CompletableFuture.completedFuture(sums.get(first)))
+        .map(first -> CompletableFuture.completedFuture(sums.parts().get(first)))
         .orElseGet(access::newVector);
   }
 
@@ -251,7 +227,7 @@ final class ReplicaRound {
     if (!holder.equals(self)) {
       return transfer.pull(remote(holder, new ReplicaMessage.Sum(id, node)), piece.from, bucket);
     }
-    ReplicaAccess.Vector own = sums.get(node);
+    ReplicaAccess.Vector own = sums.parts().get(node);
     return access.beside(() -> own.use(values -> values.read(piece.from, precision, bucket)));
   }
 
@@ -288,7 +264,7 @@ final class ReplicaRound {
   Optional<ReplicaAccess.Vector> find(ReplicaMessage.Pull pull) {
     return switch (pull.source()) {
       case ReplicaMessage.Sum(PeerMessage.Round round, Subtree shards) ->
-          total.filter(any -> round.equals(id)).map(any -> sums.get(shards));
+          total.filter(any -> round.equals(id)).map(any -> sums.parts().get(shards));
       case ReplicaMessage.Total(PeerMessage.Round round) ->
           total.filter(any ->
               round.equals(id)
@@ -306,14 +282,14 @@ final class ReplicaRound {
   /** Hands the total over to the caller, which closes it. */
   ReplicaAccess.Vector takeTotal() {
     ReplicaAccess.Vector taken = total.orElseThrow();
-    sums.values().remove(taken);
+    sums.parts().values().remove(taken);
     total = Optional.empty();
     return taken;
   }
 
   void close() {
     closed = true;
-    sums.values().forEach(this::discard);
-    total.ifPresent(this::discard);
+    sums.close();
+    total.ifPresent(sums::discard);
   }
 }

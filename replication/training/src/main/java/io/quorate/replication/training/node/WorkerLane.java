@@ -6,11 +6,12 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.BatchSource;
+import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.PeerMessage;
-import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import io.quorate.replication.training.core.TrainingMessage;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -156,6 +157,16 @@ abstract sealed class WorkerLane permits ArrayLane, ReplicaLane {
   /** Requests the next task right behind the result of {@code done}. */
   final void pollAfter(Work done) {
     early = link.pollAfter(done);
+  }
+
+  /** Reports a gradient that stays at this worker; completes with whether it counts. */
+  final CompletableFuture<Boolean> reportReady(Work work, long round, Loss loss, int crc) {
+    // If the gradient counts but the answer is lost, the exchange fails and the step is repeated.
+    CompletableFuture<Boolean> counts =
+        link.ask(new PeerMessage.Ready(work, round, loss.sum(), loss.weight(), crc))
+            .handle((answer, failure) -> answer instanceof TrainingMessage.Taken);
+    pollAfter(work);
+    return counts;
   }
 
   final boolean isStopped() {

@@ -7,16 +7,14 @@ import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.core.PeerMessage;
-import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.ShardSumTree.Subtree;
+import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.StepReducer;
 import io.quorate.replication.training.core.TrainingMessage;
-import io.quorate.replication.training.core.TrainingMessage.Work;
 import io.quorate.replication.training.core.TrainingState;
 import io.quorate.replication.training.core.VectorBlockRunner;
 import io.quorate.replication.training.optimizer.ElementwiseOptimizer.Update;
 import io.quorate.replication.training.optimizer.OptimizerCodec;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -36,19 +34,14 @@ final class WorkerReplica {
   private static final long COMMIT_NANOS = 250_000_000;
 
   /** The state of one round. */
-  private final class Sums {
+  private final class Sums implements RoundSums.Arithmetic<float[]> {
     final PeerMessage.Round round;
     final long joins = link.joins();
     final ShardSumTree tree;
     final SumExchange exchange;
 
-    /** The sums of the largest subtrees whose shards count from this worker. */
-    final Map<Subtree, float[]> parts = new LinkedHashMap<>();
-
+    final RoundSums<float[]> held;
     final CompletableFuture<Void> committed = new CompletableFuture<>();
-
-    /** Completes when all gradients that were reported so far are in {@link #parts}, or dropped. */
-    CompletableFuture<Void> added = CompletableFuture.allOf();
 
     /** Null before the exchange. */
     PeerMessage.Roster roster;
@@ -63,6 +56,19 @@ final class WorkerReplica {
       this.round = round;
       this.tree = ShardSumTree.of(link.options(), chained);
       this.exchange = new SumExchange(link.sender(), tree);
+      this.held = new RoundSums<>(tree, this);
+    }
+
+    @Override
+    public CompletableFuture<?> add(float[] sum, float[] sibling) {
+      return scope
+          .blocking(thread, () -> tree.add(sum, sibling, sum.length))
+          .whenComplete((added, failure) -> free(sibling));
+    }
+
+    @Override
+    public void free(float[] vector) {
+      pool.give(vector);
     }
   }
 
@@ -110,8 +116,7 @@ final class WorkerReplica {
   }
 
   private void enter(TrainingMessage.Task task) {
-    Work work = task.work();
-    PeerMessage.Round round = new PeerMessage.Round(work.term(), work.step(), task.round());
+    PeerMessage.Round round = task.roundId();
     if (!isIn(round)) {
       end();
       sums = task.round() > 0 ? new Sums(round, task.chained()) : null;
@@ -130,7 +135,7 @@ final class WorkerReplica {
   void end() {
     if (sums != null) {
       sums.exchange.stop(new RefusedException("the round is over on " + link.sender().self()));
-      sums.parts.values().forEach(pool::give);
+      sums.held.close();
       sums = null;
     }
   }
@@ -149,39 +154,9 @@ final class WorkerReplica {
     pool.give(vector);
   }
 
-  /** Reports a gradient in a borrowed array, and adds it if it counts. */
-  CompletableFuture<Void> report(PeerMessage.Ready ready, float[] gradient) {
-    Work work = ready.work();
-    if (!isIn(new PeerMessage.Round(work.term(), work.step(), ready.round()))) {
-      pool.give(gradient);
-      return CompletableFuture.allOf();
-    }
-    Sums own = sums;
-    Subtree leaf = new Subtree(work.shard(), work.shard() + 1);
-    // If the gradient counts but the answer is lost, the exchange fails and the step is repeated.
-    CompletableFuture<Void> added =
-        link.ask(ready)
-            .handle((answer, failure) -> answer instanceof TrainingMessage.Taken)
-            .thenCompose(counts -> add(counts ? own : null, leaf, gradient));
-    own.added = CompletableFuture.allOf(own.added, added);
-    return added;
-  }
-
-  private CompletableFuture<Void> add(Sums own, Subtree node, float[] vector) {
-    if (own == null || own != sums) {
-      pool.give(vector);
-      return CompletableFuture.allOf();
-    }
-    Optional<Subtree> parent = own.tree.parent(node);
-    Optional<float[]> sibling = parent.map(both -> own.parts.remove(both.without(node)));
-    if (sibling.isEmpty()) {
-      Optional.ofNullable(own.parts.put(node, vector)).ifPresent(pool::give);
-      return CompletableFuture.allOf();
-    }
-    return scope
-        .blocking(thread, () -> own.tree.add(vector, sibling.get(), vector.length))
-        .whenComplete((sum, failure) -> pool.give(sibling.get()))
-        .thenCompose(sum -> add(own, parent.get(), sum));
+  /** The sums that take the gradient of {@code task}; empty if its round is over. */
+  Optional<RoundSums<float[]>> sumsOf(TrainingMessage.Task task) {
+    return isIn(task.roundId()) ? Optional.of(sums.held) : Optional.empty();
   }
 
   void serve(Request request, TrainingMessage message) {
@@ -203,7 +178,7 @@ final class WorkerReplica {
         own.rosterNanos = scope.nowNanos();
         answer(
             request,
-            own.added
+            own.held.judged().thenCompose(all -> own.held.added())
                 .thenCompose(all -> exchange(own, roster))
                 .thenApply(total -> new TrainingMessage.Taken().encode()));
       }
@@ -233,12 +208,13 @@ final class WorkerReplica {
   }
 
   private CompletableFuture<float[]> exchange(Sums own, PeerMessage.Roster roster) {
-    if (own.parts.isEmpty()) {
+    Map<Subtree, float[]> parts = own.held.parts();
+    if (parts.isEmpty()) {
       own.exchange.stop(new RefusedException("no gradient is known to count"));
     } else if (own == sums) {
       link.sender().meet(roster.members());
       own.wantsTotal = commitJoins != own.joins || link.slots() == neededSlots;
-      own.exchange.begin(roster, own.parts, own.parts.values().iterator().next(), own.wantsTotal);
+      own.exchange.begin(roster, parts, parts.values().iterator().next(), own.wantsTotal);
     }
     return own.exchange.done();
   }
@@ -258,7 +234,7 @@ final class WorkerReplica {
     boolean usable = commit.optimizer().length() > 0 && pool.reserveSlots(commit.slots());
     neededSlots = usable ? commit.slots() : -1;
     if (usable) {
-      own.parts.values().remove(total);
+      own.held.parts().values().remove(total);
       link.advance(
               commit,
               own.wantsTotal,
