@@ -165,7 +165,7 @@ class ReplicaChaosTest {
         new Mutant(
             "the sums of an abandoned round stay open",
             PACKAGE + "node.ReplicaRound",
-            "sums.values().forEach(this::discard);",
+            "sums.close();",
             "",
             "open vectors"));
   }

@@ -4,6 +4,7 @@ import ai.djl.ndarray.NDArray;
 import ai.djl.pytorch.engine.PtNDArray;
 import ai.djl.pytorch.jni.JniUtils;
 import java.nio.FloatBuffer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -93,13 +94,14 @@ final class Autograd {
   }
 
   /** Puts the gradient of a parameter, or {@code length} zeros if it did not take part. */
-  static void putGradient(NDArray parameter, int length, FloatBuffer all) {
+  static void putGradient(NDArray parameter, int length, Consumer<FloatBuffer> all) {
     try (PtNDArray gradient = JniUtils.getGradient((PtNDArray) parameter)) {
       if (gradient == null || length == 0) {
-        all.put(FloatBuffer.allocate(length));
+        all.accept(FloatBuffer.allocate(length));
       } else {
         FloatBuffer values = JniUtils.getByteBuffer(gradient, true).asFloatBuffer();
-        all.put(first(gradient, values)).put(values.position(1));
+        all.accept(FloatBuffer.wrap(new float[] {first(gradient, values)}));
+        all.accept(values.position(1));
       }
     }
   }

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
@@ -297,7 +298,7 @@ final class NetworkInstance implements AutoCloseable {
   }
 
   /** Copies the gradients of {@code loss} from PyTorch's memory to {@code all}. */
-  void putGradients(NDArray loss, FloatBuffer all) {
+  void putGradients(NDArray loss, Consumer<FloatBuffer> all) {
     weights.forEach(weight -> Autograd.reset(weight.array));
     Autograd.backward(loss);
     weights.forEach(weight -> Autograd.putGradient(weight.array, weight.length, all));

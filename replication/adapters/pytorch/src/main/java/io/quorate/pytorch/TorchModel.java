@@ -32,6 +32,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
@@ -335,7 +336,7 @@ public final class TorchModel<B> implements AutoCloseable {
       }
 
       @Override
-      public Loss put(float[] parameters, B batch, FloatBuffer gradient, StepContext context) {
+      public Loss put(float[] parameters, B batch, Consumer<FloatBuffer> gradient, StepContext context) {
         return run(
             parameters, batch, context, (instance, loss) -> instance.putGradients(loss, gradient));
       }

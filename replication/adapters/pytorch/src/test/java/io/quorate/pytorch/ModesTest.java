@@ -162,7 +162,7 @@ class ModesTest {
       StepContext context = new StepContext(0, 0, 0, 0, 1, () -> false);
 
       ((BufferGradient<float[]>) model.gradient())
-          .put(parameters, BATCH, FloatBuffer.wrap(gradient), context);
+          .put(parameters, BATCH, FloatBuffer.wrap(gradient)::put, context);
 
       assertThat(gradient).isEqualTo(Gradients.of(model, parameters, BATCH, 0).sum());
     }

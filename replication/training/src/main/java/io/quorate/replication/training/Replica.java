@@ -55,7 +55,8 @@ public interface Replica<B> extends AutoCloseable {
   record Gradient(Loss loss, ReplicaVector sum) {}
 
   /**
-   * A replica on Java arrays.
+   * A replica on Java arrays. It always adds the shards as a tree, so from four shards on, its last
+   * bits may differ from those of a job on arrays that adds one shard after another.
    *
    * @param initial the parameters at step 0, which are copied
    * @throws IllegalArgumentException if {@code initial} has another size than {@code layout}

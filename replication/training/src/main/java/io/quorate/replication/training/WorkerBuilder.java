@@ -3,6 +3,7 @@ package io.quorate.replication.training;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.argument.ArgumentBounds;
+import io.quorate.replication.training.core.ArrayReplica;
 import io.quorate.replication.training.core.ModelTraits;
 import io.quorate.replication.training.node.RunData;
 import io.quorate.replication.training.node.WorkerDriver;
@@ -87,7 +88,10 @@ public final class WorkerBuilder<B> {
     this.replica = Optional.of(Objects.requireNonNull(replica, "replica"));
     this.given = Objects.requireNonNull(batches, "batches");
     this.lanes = data -> new WorkerDriver.OnReplica<>(replica, data);
-    ModelTraits own = new ModelTraits(replica.frozenDigest(), false, "");
+    ModelTraits own =
+        replica instanceof ArrayReplica<B> arrays
+            ? arrays.traits()
+            : new ModelTraits(replica.frozenDigest(), false, "");
     this.traits = () -> own;
     this.parameters = replica.layout().size();
   }

@@ -9,11 +9,10 @@ import io.quorate.replication.training.Replica;
 import io.quorate.replication.training.ReplicaVector;
 import io.quorate.replication.training.ReplicaVector.Precision;
 import io.quorate.replication.training.StepContext;
-import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.codec.BFloat16Codec;
 import io.quorate.replication.training.codec.BucketKernels;
-import io.quorate.replication.training.codec.FloatVectorKernels;
 import io.quorate.replication.training.optimizer.ElementwiseOptimizer.Update;
+import io.quorate.replication.training.optimizer.UnreachedTensorFilter;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +24,8 @@ public final class ArrayReplica<B> implements Replica<B> {
   private final ParameterLayout layout;
   private final float[] initial;
   private final GradientFunction<B> function;
+  private final ModelTraits traits;
+  private final UnreachedTensorFilter unreached;
 
   /** The parameters, and the slots that were needed so far. */
   private final List<float[]> state = new ArrayList<>();
@@ -37,7 +38,14 @@ public final class ArrayReplica<B> implements Replica<B> {
       throw new IllegalArgumentException(
           "initial must have the layout's " + layout.size() + " values, had " + initial.length);
     }
+    this.traits = ModelTraits.of(function);
+    this.unreached = new UnreachedTensorFilter(TensorLengthCodec.decode(traits.tensors(), initial.length), false);
     restore(List.of());
+  }
+
+  /** The facts that the gradient function states. */
+  public ModelTraits traits() {
+    return traits;
   }
 
   @Override
@@ -47,17 +55,13 @@ public final class ArrayReplica<B> implements Replica<B> {
 
   @Override
   public String frozenDigest() {
-    return function.frozenDigest();
+    return traits.frozen();
   }
 
   @Override
   public Gradient gradient(B batch, StepContext context) throws Exception {
     float[] sum = new float[initial.length];
-    Loss loss = function.compute(vector(0), batch, sum, context);
-    Objects.requireNonNull(loss, "the gradient function returned no loss");
-    if (!FloatVectorKernels.isFinite(sum)) {
-      throw new TrainingException("the gradient has NaN or infinity");
-    }
+    Loss loss = GradientWriter.write(function, vector(0), batch, sum, context);
     return new Gradient(loss, new ArrayVector(sum));
   }
 
@@ -65,8 +69,9 @@ public final class ArrayReplica<B> implements Replica<B> {
   public void apply(ReplicaVector total, double weight, Optimizer optimizer, long step) {
     float[][] slots =
         IntStream.rangeClosed(1, optimizer.slots()).mapToObj(this::vector).toArray(float[][]::new);
+    Update update = new Update(vector(0), valuesOf(total), weight, slots, step);
     new StepReducer(GradientCodec.dense(), optimizer, VectorBlockRunner.IN_ORDER)
-        .apply(optimizer, new Update(vector(0), valuesOf(total), weight, slots, step));
+        .apply(unreached.applyTo(optimizer, update), update);
   }
 
   private float[] vector(int index) {

@@ -66,7 +66,7 @@ final class ArrayScheduler extends LockStepScheduler {
     super(settings, state, effects, nowNanos);
     this.stateful = options.codec().isStateful();
     this.anchors = stateful ? Optional.of(new ResidualAnchorTracker(state)) : Optional.empty();
-    endIfDone();
+    serveWaitingCalls();
   }
 
   @Override
@@ -230,18 +230,17 @@ final class ArrayScheduler extends LockStepScheduler {
   }
 
   void gathered(MasterCore.Gathered sum) {
-    if (isExchanging(sum.number())) {
+    if (isExchanging() && sum.number() == round) {
       if (!backoff.exchanged(sum.nowNanos())) {
         backOff(SLOW, false);
       }
-      countHeldResults();
-      tally.gathered((long) settings.order().entryBytes() * parameters());
+      countHeldResults(true);
       reduce();
     }
   }
 
   void gatherFailed(MasterCore.GatherFailed failed) {
-    if (isExchanging(failed.number())) {
+    if (isExchanging() && failed.number() == round) {
       failRound(failed.reason(), failed.nowNanos());
     }
   }
@@ -264,26 +263,16 @@ final class ArrayScheduler extends LockStepScheduler {
     if (phase != Phase.CHANGING || isOver() || reduced.number() != round) {
       return;
     }
-    stepped(tally.stats(state.step(), dropped, 0, workers, reduced.nowNanos()));
-    boolean anchor = isAnchor(reduced.state().step());
-    advance(reduced.state(), anchor || !stateful, reduced.nowNanos());
-    abandonedNanos = 0;
-    show(state.step());
+    TrainingState next = reduced.state();
+    boolean anchor = isAnchor(next.step());
     if (anchor) {
       // The master has all residuals now, so shards may move, even to workers that joined later.
       assignments.disown();
       int every = CheckpointSchedule.steps(options);
-      anchors.ifPresent(known -> known.reach(state, allowsExtraAnchors(), every));
+      anchors.ifPresent(known -> known.reach(next, allowsExtraAnchors(), every));
     }
-    if (isScheduled(state.step())) {
-      save();
-    }
-    beginRound();
-    serveRequest();
-    endIfDone();
-    if (finishing && !stateful) {
-      finish();
-    }
+    abandonedNanos = 0;
+    commit(next, anchor || !stateful, dropped, reduced.nowNanos());
   }
 
   @Override
@@ -311,12 +300,6 @@ final class ArrayScheduler extends LockStepScheduler {
     return anchors.map(known -> known.anchor().step() == state.step()).orElse(true);
   }
 
-  private void endIfDone() {
-    if (state.step() >= lastStep) {
-      complete(state.step());
-    }
-  }
-
   @Override
   void finish() {
     super.finish();
@@ -329,7 +312,8 @@ final class ArrayScheduler extends LockStepScheduler {
     }
   }
 
-  private boolean isScheduled(long step) {
+  @Override
+  boolean isScheduled(long step) {
     return step % CheckpointSchedule.steps(options) == 0 || step >= lastStep;
   }
 
@@ -478,6 +462,7 @@ final class ArrayScheduler extends LockStepScheduler {
     // A repeated step keeps its start time, or it might never time out.
     tally = new StepTally(far ? nowNanos : tally.beganNanos());
     abandonedNanos = 0;
+    // Unlike a failed exchange, a rollback counts against the time-out.
     super.repeat(reason, nowNanos);
     serveRequest();
   }

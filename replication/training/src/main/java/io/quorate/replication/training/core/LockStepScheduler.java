@@ -86,6 +86,9 @@ abstract sealed class LockStepScheduler extends TrainingStepScheduler
   /** A member has left the running exchange. */
   abstract void loseMember(NodeId member, String reason, long nowNanos);
 
+  /** Returns whether the state after {@code step} steps is saved without a request. */
+  abstract boolean isScheduled(long step);
+
   /** Returns whether the master has a whole state that is not about to change. */
   abstract boolean canSave();
 
@@ -190,20 +193,20 @@ abstract sealed class LockStepScheduler extends TrainingStepScheduler
     return new PeerMessage.Round(term, state.step(), round);
   }
 
-  /** Returns whether the exchange of the round {@code number} is running. */
-  final boolean isExchanging(long number) {
-    return phase == Phase.GATHERING && number == round && !isOver();
+  final boolean isExchanging() {
+    return phase == Phase.GATHERING && !isOver();
   }
 
-  /** Adds the held results to the statistics of the step. */
-  final void countHeldResults() {
+  /** Adds the held results to the statistics of the step, and the total if it {@code wasSent}. */
+  final void countHeldResults(boolean wasSent) {
     assignments.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
+    tally.gathered(wasSent ? (long) settings.order().entryBytes() * parameters() : 0);
   }
 
   /** Takes {@code worker} out of the round, and returns whether its results must be recomputed. */
   final boolean drop(NodeId worker, String reason, long nowNanos) {
     assignments.abandon(worker);
-    if (isExchanging(round) && members.contains(worker)) {
+    if (isExchanging() && members.contains(worker)) {
       loseMember(worker, reason, nowNanos);
     } else if (!isOver() && phase == Phase.HOLDING && assignments.isHolder(worker)) {
       assignments.reopen(worker);
@@ -230,6 +233,27 @@ abstract sealed class LockStepScheduler extends TrainingStepScheduler
     assignments.reopenAll();
     phase = Phase.NEW;
     round++;
+  }
+
+  /** Ends the step, which has led to {@code next}; see {@link #advance}. */
+  final void commit(TrainingState next, boolean isFinal, int dropped, long nowNanos) {
+    stepped(tally.stats(state.step(), dropped, 0, workers, nowNanos));
+    advance(next, isFinal, nowNanos);
+    show(state.step());
+    if (isScheduled(state.step())) {
+      save();
+    }
+    beginRound();
+    serveWaitingCalls();
+  }
+
+  /** Saves a requested checkpoint, and ends the job if it is done. */
+  final void serveWaitingCalls() {
+    serveRequest();
+    // With residuals, an early end has lowered the last step instead.
+    if (state.step() >= lastStep || (finishing && !options.codec().isStateful())) {
+      finish();
+    }
   }
 
   /** Moves on to {@code next}; {@code isFinal} if no earlier step will be repeated. */

@@ -452,7 +452,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   }
 
   private void tick(long nowNanos) {
-    if (scheduler instanceof ArrayScheduler steps && steps.isExchanging(steps.round)) {
+    if (scheduler instanceof ArrayScheduler steps && steps.isExchanging()) {
       failureDetector.piece(nowNanos);
     }
     List<NodeId> unreachable =

@@ -60,9 +60,7 @@ final class ReplicaScheduler extends LockStepScheduler {
     this.round = start.firstRound();
     this.savedStep = start.isSaved() ? state.step() : -1;
     this.copyWait = new CopyWaitPolicy(options.limits(), nowNanos);
-    if (state.step() >= lastStep) {
-      finish();
-    }
+    serveWaitingCalls();
   }
 
   @Override
@@ -185,7 +183,8 @@ final class ReplicaScheduler extends LockStepScheduler {
 
   private void adopted(ReplicaMessage.Restore order, boolean succeeded, long nowNanos) {
     if (succeeded) {
-      advance(order.state(), nowNanos);
+      setStamp(order.state());
+      advance(state.at(stamp.step()), true, nowNanos);
     } else {
       replicas.discardState(order.source().id());
     }
@@ -247,7 +246,7 @@ final class ReplicaScheduler extends LockStepScheduler {
   void answered(MasterCore.RosterAnswered answer) {
     NodeId member = answer.member();
     long nowNanos = answer.nowNanos();
-    if (!isExchanging(answer.number()) || !awaited.remove(member)) {
+    if (!isExchanging() || answer.number() != round || !awaited.remove(member)) {
       return;
     }
     if (answer.blame().isEmpty()) {
@@ -291,32 +290,27 @@ final class ReplicaScheduler extends LockStepScheduler {
     if (!awaited.isEmpty()) {
       return;
     }
-    countHeldResults();
-    if (members.size() > 1) {
-      tally.gathered((long) settings.order().entryBytes() * parameters);
-    }
+    countHeldResults(members.size() > 1);
     effects.add(
         new MasterCore.CommitRound(
             roundId(),
             List.copyOf(members),
             tally.loss().weight()));
-    stepped(tally.stats(state.step(), 0, 0, workers, nowNanos));
     hasCommitted = true;
     copyWait.stepped(nowNanos - tally.beganNanos());
-    advance(stampAfter(state.step() + 1), nowNanos);
+    setStamp(stampAfter(state.step() + 1));
     members.forEach(member -> replicas.holds(member, stamp));
-    beginRound();
-    show(state.step());
-    int every = options.limits().checkpointEvery();
-    if (every > 0 && state.step() % every == 0) {
-      save();
-    }
-    serveWaitingCalls();
+    commit(state.at(stamp.step()), true, 0, nowNanos);
   }
 
-  private void advance(ReplicaStamp next, long nowNanos) {
+  @Override
+  boolean isScheduled(long step) {
+    int every = options.limits().checkpointEvery();
+    return every > 0 && step % every == 0;
+  }
+
+  private void setStamp(ReplicaStamp next) {
     stamp = next;
-    advance(state.at(next.step()), true, nowNanos);
     copyWait.restart();
     suspensions.reduced();
   }
@@ -325,13 +319,6 @@ final class ReplicaScheduler extends LockStepScheduler {
   void repeat(String reason, long nowNanos) {
     super.repeat(reason, nowNanos);
     serveWaitingCalls();
-  }
-
-  private void serveWaitingCalls() {
-    serveRequest();
-    if (finishing || state.step() >= lastStep) {
-      finish();
-    }
   }
 
   /** The replica of {@code worker} has missed a commit, or differs from the master's. */
@@ -406,7 +393,7 @@ final class ReplicaScheduler extends LockStepScheduler {
         : "waiting for a copy of the state on " + replicas.copying();
   }
 
-  // No vector passes through this master, so it knows no result that could be delivered.
+  // Workers hold their results in every round, so no vector passes through this master.
 
   @Override
   Optional<float[]> vector(long version, int vector) {

@@ -17,10 +17,8 @@ import io.quorate.replication.training.codec.DenseCodec;
 import io.quorate.replication.training.codec.FloatVectorKernels;
 import io.quorate.replication.training.codec.HalfCodec;
 import io.quorate.replication.training.core.TrainingMessage.Work;
-import java.nio.FloatBuffer;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.zip.CRC32C;
@@ -106,7 +104,7 @@ public final class ShardComputer<B> {
       cleared = !local;
       return new Computed(loss, out, crc, NONE);
     }
-    requireFinite(FloatVectorKernels.isFinite(gradient));
+    GradientWriter.requireFinite(FloatVectorKernels.isFinite(gradient));
     boolean stateful = options.codec().isStateful();
     if (stateful) {
       // The remainder of the gradient is kept, so it needs an array that is not overwritten.
@@ -134,11 +132,13 @@ public final class ShardComputer<B> {
     sum = sum.length == own.length ? sum : new float[own.length];
     way = NONE;
     cleared = false;
-    Loss loss =
-        options.sync() instanceof SyncPolicy.LocalSgd steps
-            ? walk(steps, work, model, gradient, cancelled)
-            : gradient(work, work.step(), model, gradient, cancelled);
-    requireFinite(FloatVectorKernels.isFinite(gradient));
+    Loss loss;
+    if (options.sync() instanceof SyncPolicy.LocalSgd steps) {
+      loss = walk(steps, work, model, gradient, cancelled);
+      GradientWriter.requireFinite(FloatVectorKernels.isFinite(gradient));
+    } else {
+      loss = gradient(work, work.step(), model, gradient, cancelled);
+    }
     if (options.codec() instanceof HalfCodec) {
       out.clear();
       handIn(gradient, options.codec());
@@ -150,6 +150,11 @@ public final class ShardComputer<B> {
       crc = 31 * crc + Float.floatToRawIntBits(gradient[i]);
     }
     return new Computed(loss, ByteArraySlice.of(new byte[0]), crc, NONE);
+  }
+
+  /** Returns whether the parameters are safe from the gradient function. */
+  public boolean onlyCopiesParameters() {
+    return function instanceof BufferGradient;
   }
 
   /** The call of {@link BatchSource#batch} that returns the rows of the last gradient. */
@@ -187,7 +192,7 @@ public final class ShardComputer<B> {
     int first = out.int32(Float.BYTES * vector.length).reserve(Float.BYTES * vector.length);
     CRC32C crc = new CRC32C();
     crc.update(out.array(), 0, first);
-    requireFinite(
+    GradientWriter.requireFinite(
         VectorBlockRunner.IN_ORDER.all(
             vector.length,
             (from, to) -> {
@@ -197,12 +202,6 @@ public final class ShardComputer<B> {
               return FloatVectorKernels.checkAndClear(vector, vector, from, to);
             }));
     return (int) crc.getValue();
-  }
-
-  private static void requireFinite(boolean finite) {
-    if (!finite) {
-      throw new TrainingException("the gradient has NaN or infinity");
-    }
   }
 
   /**
@@ -216,7 +215,7 @@ public final class ShardComputer<B> {
     codec.decodeAdd(new ByteReader(out.array(), from, out.size() - from), residual);
   }
 
-  /** Puts the gradient into {@code into}, which is {@link #sum} if that is {@link #cleared}. */
+  /** Puts the gradient into {@code into}, and checks it unless that is {@link #sum}. */
   private Loss gradient(
       Work work, long dataStep, float[] model, float[] into, BooleanSupplier cancelled)
       throws Exception {
@@ -226,18 +225,14 @@ public final class ShardComputer<B> {
     B batch = batches.batch(epoch, dataStep % stepsPerEpoch, work.shard(), options.shards());
     StepContext context =
         new StepContext(epoch, dataStep, work.shard(), work.attempt(), options.seed(), cancelled);
-    boolean zeros = cleared;
-    cleared = false;
-    if (function instanceof BufferGradient<B> buffered && into != sum) {
-      FloatBuffer entries = FloatBuffer.wrap(into);
-      Loss loss = buffered.put(model, batch, entries, context);
-      Arrays.fill(into, entries.position(), into.length, 0);
-      return loss;
-    } else if (!zeros) {
+    if (into != sum) {
+      return GradientWriter.write(function, model, batch, into, context);
+    }
+    if (!cleared) {
       Arrays.fill(into, 0);
     }
-    return Objects.requireNonNull(
-        function.compute(model, batch, into, context), "the gradient function returned no loss");
+    cleared = false;
+    return GradientWriter.requireLoss(function.compute(model, batch, into, context));
   }
 
   /**

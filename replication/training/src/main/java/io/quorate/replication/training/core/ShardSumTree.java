@@ -179,6 +179,6 @@ public record ShardSumTree(int shards, boolean chained, boolean rounded) {
     for (int i = 0; i < count; i++) {
       sum[i] = (rounded ? BFloat16Codec.round(sum[i]) : sum[i]) + 0;
     }
-    return FloatVectorKernels.isFinite(sum);
+    return FloatVectorKernels.isFinite(sum, 0, count);
   }
 }

@@ -254,14 +254,18 @@ public final class StepReducer {
     if (update.weight() > 0) {
       Optimizer present = ScheduledRateOptimizer.at(tuned, update.step());
       if (present instanceof ElementwiseOptimizer each) {
+        // Any other total is overwritten before its next use.
+        boolean clears = total == sum;
         requireFinite(
             blocks.all(
                 total.length,
                 (from, to) -> {
                   each.apply(update, from, to);
-                  return FloatVectorKernels.checkAndClear(parameters, total, from, to);
+                  return clears
+                      ? FloatVectorKernels.checkAndClear(parameters, total, from, to)
+                      : FloatVectorKernels.isFinite(parameters, from, to);
                 }));
-        cleared = true;
+        cleared = clears;
         return;
       }
       present.apply(parameters, total, update.weight(), update.state(), update.step());

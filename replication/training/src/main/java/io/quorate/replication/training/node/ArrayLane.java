@@ -6,8 +6,8 @@ import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.ShardComputer;
-import io.quorate.replication.training.core.TrainingMessage.Work;
 import io.quorate.replication.training.core.TrainingMessage;
+import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
@@ -54,12 +54,18 @@ final class ArrayLane<B> extends WorkerLane {
   CompletableFuture<Void> perform(TrainingMessage.Task task, Optional<ByteArraySlice> parameters) {
     return replica
         .begin(task)
-        .thenCompose(
-            entered -> work(task, link.model(task.version(), task.round() > 0, parameters)))
+        .thenCompose(entered -> work(task, model(task, parameters)))
         .whenComplete((done, failure) -> {
           borrowed.ifPresent(replica::giveBack);
           borrowed = Optional.empty();
         });
+  }
+
+  private SharedModel model(TrainingMessage.Task task, Optional<ByteArraySlice> supplied) {
+    if (task.round() > 0 && computer.onlyCopiesParameters()) {
+      link.borrowModel(task.version());
+    }
+    return link.model(task.version(), task.round() > 0, supplied);
   }
 
   private CompletableFuture<Void> work(TrainingMessage.Task task, SharedModel model) {
@@ -182,6 +188,6 @@ final class ArrayLane<B> extends WorkerLane {
     return sums.get()
         .offer(
             work.shard(), gradient, reportReady(work, task.round(), computed.loss(), computed.crc()))
-        .thenCompose(judged -> sums.get().added());
+        .thenCompose(judged -> sums.get().settled(gradient));
   }
 }

@@ -415,6 +415,16 @@ final class MasterLink {
     return model;
   }
 
+  /**
+   * Uses the array of this node's master for {@code version}, if there is one. It changes only once
+   * the step has its total, and then no further result counts.
+   */
+  void borrowModel(long version) {
+    host.filter(any -> !model.isOf(term, version))
+        .flatMap(master -> master.parameters(version))
+        .ifPresent(values -> model = SharedModel.borrowed(term, version, values));
+  }
+
   /** The number of the optimizer's state vectors that this worker has. */
   int slots() {
     return model.slots().length;

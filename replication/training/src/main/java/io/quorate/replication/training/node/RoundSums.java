@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.replication.training.core.ShardSumTree;
 import io.quorate.replication.training.core.ShardSumTree.Subtree;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -14,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
  * @param <V> a vector: an array, or one of a replica
  */
 final class RoundSums<V> {
-  /** Works on vectors off the event loop, in the order of the calls. */
+  /** Works on vectors off the event loop, in the order of the calls. All fail after a failure. */
   interface Arithmetic<V> {
     /** Adds {@code sibling} to {@code sum}, and frees it. */
     CompletableFuture<?> add(V sum, V sibling);
@@ -32,6 +33,10 @@ final class RoundSums<V> {
   private final Map<Subtree, V> parts = new LinkedHashMap<>();
   private CompletableFuture<?> judged = CompletableFuture.allOf();
   private CompletableFuture<?> added = CompletableFuture.allOf();
+
+  /** The last work on each vector. */
+  private final Map<V, CompletableFuture<?>> changes = new IdentityHashMap<>();
+
   private boolean closed;
 
   RoundSums(ShardSumTree tree, Arithmetic<V> arithmetic) {
@@ -44,7 +49,7 @@ final class RoundSums<V> {
     CompletableFuture<Void> taken =
         counts.thenAccept(isWanted -> {
           if (isWanted && !closed) {
-            added = arithmetic.round(gradient).orElse(added);
+            arithmetic.round(gradient).ifPresent(work -> began(gradient, work));
             add(new Subtree(shard, shard + 1), gradient);
           } else {
             arithmetic.free(gradient);
@@ -60,9 +65,19 @@ final class RoundSums<V> {
     if (sibling.isEmpty()) {
       Optional.ofNullable(parts.put(node, vector)).ifPresent(this::discard);
     } else {
-      added = arithmetic.add(vector, sibling.get());
+      began(vector, arithmetic.add(vector, sibling.get()));
       add(parent.get(), vector);
     }
+  }
+
+  private void began(V vector, CompletableFuture<?> work) {
+    changes.put(vector, work);
+    added = work;
+  }
+
+  /** Completes when the work on {@code vector} that has begun so far has ended. */
+  CompletableFuture<Void> settled(V vector) {
+    return changes.getOrDefault(vector, CompletableFuture.allOf()).thenRun(() -> {});
   }
 
   /** Completes when the master has judged all gradients that were offered so far. */
@@ -80,9 +95,9 @@ final class RoundSums<V> {
     return parts;
   }
 
-  /** Frees a vector after the running additions. */
+  /** Frees a vector after the work on it. */
   void discard(V vector) {
-    added.whenComplete((done, failure) -> arithmetic.free(vector));
+    settled(vector).whenComplete((done, failure) -> arithmetic.free(vector));
   }
 
   void close() {

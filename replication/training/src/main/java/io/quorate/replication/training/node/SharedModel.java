@@ -44,6 +44,15 @@ final class SharedModel {
     return new SharedModel(-1, -1, new float[0], new float[0][], new CompletableFuture<>());
   }
 
+  /** The array of this node's master; never free. */
+  static SharedModel borrowed(long term, long version, float[] values) {
+    SharedModel model =
+        new SharedModel(
+            term, version, values, new float[0][], CompletableFuture.completedFuture(values));
+    model.use();
+    return model;
+  }
+
   /** Returns whether these are the parameters of that version, or will be. */
   boolean isOf(long term, long version) {
     return this.term == term && this.version == version && !arrived.isCompletedExceptionally();
