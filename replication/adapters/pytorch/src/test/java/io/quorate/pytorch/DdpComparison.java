@@ -29,6 +29,7 @@ import java.util.stream.Stream;
  */
 public final class DdpComparison implements AutoCloseable {
   private static final String PYTHON_SIDE = "src/test/python/ddp.py";
+  private static final String NATIVE_JARS = "target/tcnative/*";
   private static final int ROUNDS = Integer.getInteger("rounds", 11);
   private static final int WARM_SECONDS = Integer.getInteger("warm.seconds", 55);
   private static final double ROUND_SECONDS = 0.7;
@@ -39,6 +40,7 @@ public final class DdpComparison implements AutoCloseable {
     LARGE("10 million parameters", 3_160, 2, 256),
     SHARDS("1 million, eight shards of 64", 1_000, 8, 64),
     TLS("1 million, TLS against gloo's plain TCP", 1_000, 2, 256),
+    NATIVE_TLS("1 million, TLS of `netty-tcnative` against plain TCP", 1_000, 2, 256),
     GIGABIT("1 million, 1 Gbit/s", 1_000, 2, 256),
     BF16("1 million, 1 Gbit/s, `bf16()`", 1_000, 2, 256),
     KILL("a killed worker", 1_000, 3, 256);
@@ -53,6 +55,10 @@ public final class DdpComparison implements AutoCloseable {
       this.width = width;
       this.shards = shards;
       this.batch = batch;
+    }
+
+    boolean hasTls() {
+      return this == TLS || this == NATIVE_TLS;
     }
 
     boolean isNarrow() {
@@ -160,7 +166,7 @@ public final class DdpComparison implements AutoCloseable {
     } else {
       machines.addAll(Collections.nCopies(row == Row.KILL ? 3 : 2, ""));
     }
-    if (row == Row.TLS) {
+    if (row.hasTls()) {
       run(
           "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=quorate"
               + " -addext subjectAltName=DNS:n0,DNS:n1",
@@ -179,7 +185,7 @@ public final class DdpComparison implements AutoCloseable {
     for (String machine : machines) {
       long index = nodes.size();
       Path java = Path.of(System.getProperty("java.home"), "bin", "java");
-      String classes = System.getProperty("java.class.path");
+      String classes = System.getProperty("java.class.path") + (row == Row.NATIVE_TLS ? ":" + NATIVE_JARS : "");
       Process node =
           start(
               machine,

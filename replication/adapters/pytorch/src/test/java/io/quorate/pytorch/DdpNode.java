@@ -2,6 +2,7 @@ package io.quorate.pytorch;
 
 import ai.djl.ndarray.types.DataType;
 import ai.djl.ndarray.types.Shape;
+import io.netty.handler.ssl.OpenSsl;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.Environment;
@@ -57,12 +58,15 @@ final class DdpNode implements RateSchedule, BatchSource<DdpNode.Batch> {
   public static void main(String[] arguments) {
     DdpComparison.Row row = DdpComparison.Row.valueOf(arguments[0]);
     Path folder = Path.of(arguments[1]);
+    if (row == DdpComparison.Row.NATIVE_TLS) {
+      OpenSsl.ensureAvailability();
+    }
     Path certificate = folder.resolve("tls.crt");
     ClusterOptions plain =
         ClusterOptions.of(arguments[2], arguments[3]).withDirectory(folder.resolve(arguments[2]));
     Cluster cluster =
         Cluster.open(
-            row == DdpComparison.Row.TLS
+            row.hasTls()
                 ? plain.withTls(TlsOptions.of(certificate, folder.resolve("tls.key"), certificate))
                 : plain.withEnvironment(EnvironmentOptions::insecure));
     Shape shape = new Shape(row.batch, row.width);
