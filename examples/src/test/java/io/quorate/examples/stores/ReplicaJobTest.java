@@ -170,6 +170,21 @@ class ReplicaJobTest {
   }
 
   @Test
+  void the_buckets_of_a_member_follow_the_size_of_its_slice() {
+    int size = 1 << 16;
+    try (ReplicaFleet job =
+        new ReplicaFleet(1, "a b c d e f", new Job(Job.of(6, 12).options(), 12, size))) {
+      job.finish();
+
+      assertThat(job.fleet.running())
+          .map(name -> job.fleet.on(name).replica().bucketBytes.get() / (Float.BYTES * size))
+          .as("buckets, in vectors")
+          .allMatch(vectors -> vectors < 12);
+      assertThat(job.steps.getLast().workers()).isEqualTo(6);
+    }
+  }
+
+  @Test
   void the_next_batch_is_read_while_the_gradient_is_computed() {
     try (ReplicaFleet job = new ReplicaFleet(1, "a", Job.of(3, 5))) {
       job.onBatch = () -> job.fleet.sim.takeTime(Duration.ofMillis(15));

@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
@@ -59,6 +60,7 @@ final class WatchedReplica implements Replica<Long> {
       };
 
   final List<String> breaches = new CopyOnWriteArrayList<>();
+  final AtomicLong bucketBytes = new AtomicLong();
   private final Set<Watched> open = ConcurrentHashMap.newKeySet();
   private final Map<Call, Integer> calls = new ConcurrentHashMap<>();
   private final List<Arena> arenas = new CopyOnWriteArrayList<>();
@@ -153,6 +155,7 @@ final class WatchedReplica implements Replica<Long> {
   @Override
   public MemorySegment allocateBucket(long bytes, Arena arena) {
     arenas.add(arena);
+    bucketBytes.addAndGet(bytes);
     return arrays.allocateBucket(bytes, arena);
   }
 

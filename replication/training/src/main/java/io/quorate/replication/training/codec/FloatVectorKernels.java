@@ -14,6 +14,7 @@ public final class FloatVectorKernels {
   public static final int BLOCK = 16_384;
 
   private static final int EXPONENT = 0x7f80_0000;
+  private static final int CHUNK = 512;
   private static final float[] ZEROS = new float[BLOCK];
 
   /** Loops over this view are up to twice as fast as a {@code FloatBuffer} that swaps bytes. */
@@ -43,7 +44,8 @@ public final class FloatVectorKernels {
       float sum =
           vector[from + i] + Float.intBitsToFloat((int) INTS.get(bytes, at + Float.BYTES * i));
       vector[from + i] = sum;
-      carries |= carry(sum);
+      // Only the exponent of NaN and infinity overflows into the sign when it is incremented.
+      carries |= (Float.floatToRawIntBits(sum) & EXPONENT) + Integer.lowestOneBit(EXPONENT);
     }
     return carries >= 0;
   }
@@ -67,15 +69,25 @@ public final class FloatVectorKernels {
 
   /** Returns whether the range is free of NaN and infinity. */
   public static boolean isFinite(float[] vector, int from, int to) {
-    int carries = 0;
-    for (int i = from; i < to; i++) {
-      carries |= carry(vector[i]);
+    // One NaN or infinity makes the sum of products with zero NaN, without a branch per entry.
+    // The JIT compiler vectorises the loop only if both arrays have the same index, hence the copy.
+    float[] chunk = new float[Math.min(to - from, CHUNK)];
+    float[] checks = new float[chunk.length];
+    for (int left = to - from; left > 0; left -= chunk.length) {
+      System.arraycopy(vector, to - Math.max(left, chunk.length), chunk, 0, chunk.length);
+      addTimesZero(chunk, checks);
     }
-    return carries >= 0;
+    for (float check : checks) {
+      if (check != 0) {
+        return false;
+      }
+    }
+    return true;
   }
 
-  /** Only the exponent of NaN and infinity overflows into the sign when it is incremented. */
-  private static int carry(float value) {
-    return (Float.floatToRawIntBits(value) & EXPONENT) + Integer.lowestOneBit(EXPONENT);
+  private static void addTimesZero(float[] values, float[] sums) {
+    for (int i = 0; i < sums.length; i++) {
+      sums[i] += values[i] * 0;
+    }
   }
 }

@@ -32,7 +32,7 @@ import java.util.function.Function;
  */
 final class BucketTransfer {
   /** The buckets that a transfer should have in flight. */
-  static final int WIDTH = 8;
+  private static final int WIDTH = 8;
 
   private static final int MIN_LENGTH = 1 << 10;
 
@@ -95,9 +95,15 @@ final class BucketTransfer {
     baseNanos.clear();
   }
 
-  /** Moves a range in pieces, {@code width} at a time, until it ends or a piece fails. */
-  CompletableFuture<Void> inPieces(long from, long to, int width, Piece piece) {
-    Pieces pieces = new Pieces(from, to, piece);
+  /**
+   * Moves a range in pieces, until it ends or a piece fails. The {@code sources} that send at the same
+   * time share the memory of {@link #WIDTH} full buckets.
+   */
+  CompletableFuture<Void> inPieces(long from, long to, int sources, Piece piece) {
+    int senders = Math.max(1, sources);
+    int width = Math.max(2, WIDTH / senders);
+    int share = access.bucketLength() * WIDTH / Math.max(WIDTH, width * senders);
+    Pieces pieces = new Pieces(from, to, Math.max(MIN_LENGTH, share), piece);
     for (int i = 0; i < width; i++) {
       pieces.next();
     }
@@ -107,13 +113,15 @@ final class BucketTransfer {
   private final class Pieces {
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final long end;
+    private final int maxLength;
     private final Piece piece;
     private long start;
     private int flying;
 
-    Pieces(long start, long end, Piece piece) {
+    Pieces(long start, long end, int maxLength, Piece piece) {
       this.start = start;
       this.end = end;
+      this.maxLength = maxLength;
       this.piece = piece;
     }
 
@@ -125,7 +133,7 @@ final class BucketTransfer {
         return;
       }
       long from = start;
-      int count = (int) Math.min(Math.min(length, access.bucketLength()), end - from);
+      int count = (int) Math.min(Math.min(length, maxLength), end - from);
       start += count;
       flying++;
       FutureCombinators.begun(() -> piece.move(from, count).thenRun(() -> {}))
@@ -144,7 +152,7 @@ final class BucketTransfer {
   CompletableFuture<Void> withBucket(
       int count, Precision precision, Function<MemorySegment, CompletableFuture<Void>> work) {
     return access
-        .takeBucket()
+        .takeBucket(count)
         .thenCompose(room ->
             FutureCombinators.begun(
                     () -> work.apply(BucketKernels.slice(room, precision, 0, count)))
@@ -157,12 +165,12 @@ final class BucketTransfer {
 
   /** Copies a range of a peer's vector to the same range of {@code into}. */
   CompletableFuture<Void> copy(
-      Remote remote, long from, long to, int width, ReplicaAccess.Vector into) {
+      Remote remote, long from, long to, int sources, ReplicaAccess.Vector into) {
     Precision precision = remote.precision;
     return inPieces(
         from,
         to,
-        width,
+        sources,
         (at, count) ->
             withBucket(
                 count,

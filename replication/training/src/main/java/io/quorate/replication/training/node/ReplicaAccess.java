@@ -13,9 +13,11 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -53,7 +55,9 @@ final class ReplicaAccess {
 
   // The remaining fields are guarded by this object.
   private final Set<Vector> vectors = new LinkedHashSet<>();
-  private final Deque<MemorySegment> spareBuckets = new ArrayDeque<>();
+
+  /** By their size in bytes; no queue is empty. */
+  private final NavigableMap<Long, Deque<MemorySegment>> spareBuckets = new TreeMap<>();
 
   /** The running calls, the vectors that are not freed, the lent buckets, and 1 until the close. */
   private int uses = 1;
@@ -265,37 +269,44 @@ final class ReplicaAccess {
     return vector;
   }
 
-  /** Lends a bucket of {@link #bucketLength} floats, which the caller must give back. */
-  CompletableFuture<MemorySegment> takeBucket() {
-    return spareBucket()
+  /** Lends room for {@code count} floats, at most {@link #bucketLength}. The caller gives it back. */
+  CompletableFuture<MemorySegment> takeBucket(int count) {
+    return spareBucket(count)
         .map(CompletableFuture::completedFuture)
-        .orElseGet(() -> on(nextThread(), this::takeBucketHere));
+        .orElseGet(() -> on(nextThread(), () -> takeBucketHere(count)));
   }
 
   /** As {@link #takeBucket}, within a call that this class runs. */
-  MemorySegment takeBucketHere() {
-    Optional<MemorySegment> spare = spareBucket();
+  MemorySegment takeBucketHere(int count) {
+    Optional<MemorySegment> spare = spareBucket(count);
     if (spare.isPresent()) {
       return spare.get();
     }
-    MemorySegment bucket = replica.allocateBucket((long) Float.BYTES * bucketLength(), arena);
+    // Powers of two let pieces of similar lengths share their buckets.
+    long length = Math.min(Long.highestOneBit(2L * count - 1), bucketLength());
+    MemorySegment bucket = replica.allocateBucket(Float.BYTES * length, arena);
     synchronized (this) {
       uses++;
     }
     return bucket;
   }
 
-  private synchronized Optional<MemorySegment> spareBucket() {
-    if (closed || spareBuckets.isEmpty()) {
+  private synchronized Optional<MemorySegment> spareBucket(int count) {
+    Long bytes = spareBuckets.ceilingKey((long) Float.BYTES * count);
+    if (closed || bytes == null) {
       return Optional.empty();
     }
     uses++;
-    return Optional.of(spareBuckets.pop());
+    MemorySegment bucket = spareBuckets.get(bytes).pop();
+    if (spareBuckets.get(bytes).isEmpty()) {
+      spareBuckets.remove(bytes);
+    }
+    return Optional.of(bucket);
   }
 
   void giveBack(MemorySegment bucket) {
     synchronized (this) {
-      spareBuckets.push(bucket);
+      spareBuckets.computeIfAbsent(bucket.byteSize(), _ -> new ArrayDeque<>()).push(bucket);
     }
     leave();
   }

@@ -158,7 +158,7 @@ final class ReplicaRound implements RoundSums.Arithmetic<ReplicaAccess.Vector> {
         slices.add(sumSlice(parts, from, to));
       } else {
         BucketTransfer.Remote owner = remote(owners.get(i), new ReplicaMessage.Total(id));
-        slices.add(transfer.copy(owner, from, to, width(owners.size()), room));
+        slices.add(transfer.copy(owner, from, to, owners.size() - 1, room));
       }
     }
     progress.run();
@@ -168,11 +168,6 @@ final class ReplicaRound implements RoundSums.Arithmetic<ReplicaAccess.Vector> {
         slice.whenComplete(
             (done, failure) -> Optional.ofNullable(failure).ifPresent(all::completeExceptionally)));
     return all;
-  }
-
-  /** The pieces in flight of a transfer that shares the link with {@code sources - 1} others. */
-  private static int width(int sources) {
-    return Math.max(2, BucketTransfer.WIDTH / Math.max(1, sources - 1));
   }
 
   private BucketTransfer.Remote remote(NodeId peer, ReplicaMessage.Source source) {
@@ -187,7 +182,7 @@ final class ReplicaRound implements RoundSums.Arithmetic<ReplicaAccess.Vector> {
     return transfer.inPieces(
         summedTo,
         to,
-        width(parts.size()),
+        parts.size() - 1,
         (at, count) ->
             sumPiece(new Piece(parts, first, at, count, new LinkedHashMap<>()), others)
                 .thenRun(() -> summed(at, count)));

@@ -352,7 +352,7 @@ public final class ReplicaSession {
                   new ReplicaMessage.State(order.state(), index),
                   Precision.FLOAT32,
                   () -> generation == own);
-          return transfer.copy(source, 0, access.size(), BucketTransfer.WIDTH, vector);
+          return transfer.copy(source, 0, access.size(), 1, vector);
         });
   }
 

@@ -155,7 +155,7 @@ final class ReplicaSnapshot {
   /** Blocks. */
   private void forEachBucket(ReplicaAccess.Vector vector, BucketReader reader) throws IOException {
     access.here(() -> {
-      MemorySegment room = access.takeBucketHere();
+      MemorySegment room = access.takeBucketHere(access.bucketLength());
       try {
         for (long done = 0; done < access.size(); done += access.bucketLength()) {
           long from = done;

@@ -44,7 +44,7 @@ final class ReplicaVectorOutput extends OutputStream {
 
   private Void move() {
     int count = pending.position() / Float.BYTES;
-    MemorySegment room = access.takeBucketHere();
+    MemorySegment room = access.takeBucketHere(access.bucketLength());
     try {
       MemorySegment bucket = BucketKernels.slice(room, Precision.FLOAT32, 0, count);
       MemorySegment stored = MemorySegment.ofArray(pending.array());

@@ -34,7 +34,7 @@ final class RoundSums<V> {
   private CompletableFuture<?> judged = CompletableFuture.allOf();
   private CompletableFuture<?> added = CompletableFuture.allOf();
 
-  /** The last work on each vector. */
+  /** The last work on each sum. An added sibling is removed, so that its memory can be collected. */
   private final Map<V, CompletableFuture<?>> changes = new IdentityHashMap<>();
 
   private boolean closed;
@@ -65,6 +65,7 @@ final class RoundSums<V> {
     if (sibling.isEmpty()) {
       Optional.ofNullable(parts.put(node, vector)).ifPresent(this::discard);
     } else {
+      changes.remove(sibling.get());
       began(vector, arithmetic.add(vector, sibling.get()));
       add(parent.get(), vector);
     }
