@@ -336,7 +336,8 @@ public final class TorchModel<B> implements AutoCloseable {
       }
 
       @Override
-      public Loss put(float[] parameters, B batch, Consumer<FloatBuffer> gradient, StepContext context) {
+      public Loss put(
+          float[] parameters, B batch, Consumer<FloatBuffer> gradient, StepContext context) {
         return run(
             parameters, batch, context, (instance, loss) -> instance.putGradients(loss, gradient));
       }

@@ -185,7 +185,8 @@ public final class DdpComparison implements AutoCloseable {
     for (String machine : machines) {
       long index = nodes.size();
       Path java = Path.of(System.getProperty("java.home"), "bin", "java");
-      String classes = System.getProperty("java.class.path") + (row == Row.NATIVE_TLS ? ":" + NATIVE_JARS : "");
+      String classes =
+          System.getProperty("java.class.path") + (row == Row.NATIVE_TLS ? ":" + NATIVE_JARS : "");
       Process node =
           start(
               machine,

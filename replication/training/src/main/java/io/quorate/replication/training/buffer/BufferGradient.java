@@ -7,8 +7,8 @@ import java.nio.FloatBuffer;
 import java.util.function.Consumer;
 
 /**
- * A gradient function whose gradients are in native buffers, which saves clearing and adding. It only
- * copies the parameters, so they may be the master's own, and change during an obsolete call.
+ * A gradient function whose gradients are in native buffers, which saves clearing and adding. It
+ * only copies the parameters, so they may be the master's own, and change during an obsolete call.
  */
 public interface BufferGradient<B> extends GradientFunction<B> {
   /**

@@ -39,7 +39,9 @@ public final class ArrayReplica<B> implements Replica<B> {
           "initial must have the layout's " + layout.size() + " values, had " + initial.length);
     }
     this.traits = ModelTraits.of(function);
-    this.unreached = new UnreachedTensorFilter(TensorLengthCodec.decode(traits.tensors(), initial.length), false);
+    this.unreached =
+        new UnreachedTensorFilter(
+            TensorLengthCodec.decode(traits.tensors(), initial.length), false);
     restore(List.of());
   }
 

@@ -13,7 +13,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The steps of a job whose master has the state in arrays: full sync, backup workers and local steps.
+ * The steps of a job whose master has the state in arrays: full sync, backup workers and local
+ * steps.
  *
  * <p>The gradients of a step are added in the order of a {@link ShardSumTree}, in one of two
  * places. On the master, each result goes to the reducer as soon as the results of all earlier

@@ -10,7 +10,9 @@ import java.nio.FloatBuffer;
 import java.util.Arrays;
 import java.util.Objects;
 
-/** Writes the gradient that a worker holds in a round, for a lane and for an {@link ArrayReplica}. */
+/**
+ * Writes the gradient that a worker holds in a round, for a lane and for an {@link ArrayReplica}.
+ */
 final class GradientWriter {
   private final float[] values;
   private int filled;

@@ -14,8 +14,9 @@ import java.util.stream.Stream;
 
 /**
  * Schedules training in lock step: all shards take the same step, and the next step begins when
- * that step has ended. A round is one attempt at a step: tasks, {@link PeerMessage.Ready}, a roster,
- * the exchange and the commit. No state changes before the commit, so a failed round is repeated.
+ * that step has ended. A round is one attempt at a step: tasks, {@link PeerMessage.Ready}, a
+ * roster, the exchange and the commit. No state changes before the commit, so a failed round is
+ * repeated.
  *
  * <p>The subclasses decide what depends on the place of the state: the master's own arrays, or the
  * replica of its node.

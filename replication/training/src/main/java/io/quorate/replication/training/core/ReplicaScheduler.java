@@ -86,9 +86,7 @@ final class ReplicaScheduler extends LockStepScheduler {
 
   /** The replicas that can take the present step. */
   private List<NodeId> present(long nowNanos) {
-    return peers.active().stream()
-        .filter(worker -> mayHold(worker, nowNanos))
-        .toList();
+    return peers.active().stream().filter(worker -> mayHold(worker, nowNanos)).toList();
   }
 
   @Override
@@ -291,11 +289,7 @@ final class ReplicaScheduler extends LockStepScheduler {
       return;
     }
     countHeldResults(members.size() > 1);
-    effects.add(
-        new MasterCore.CommitRound(
-            roundId(),
-            List.copyOf(members),
-            tally.loss().weight()));
+    effects.add(new MasterCore.CommitRound(roundId(), List.copyOf(members), tally.loss().weight()));
     hasCommitted = true;
     copyWait.stepped(nowNanos - tally.beganNanos());
     setStamp(stampAfter(state.step() + 1));

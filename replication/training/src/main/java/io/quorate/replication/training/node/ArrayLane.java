@@ -187,7 +187,9 @@ final class ArrayLane<B> extends WorkerLane {
     // The next gradient reuses the array that an addition frees.
     return sums.get()
         .offer(
-            work.shard(), gradient, reportReady(work, task.round(), computed.loss(), computed.crc()))
+            work.shard(),
+            gradient,
+            reportReady(work, task.round(), computed.loss(), computed.crc()))
         .thenCompose(judged -> sums.get().settled(gradient));
   }
 }

@@ -96,8 +96,8 @@ final class BucketTransfer {
   }
 
   /**
-   * Moves a range in pieces, until it ends or a piece fails. The {@code sources} that send at the same
-   * time share the memory of {@link #WIDTH} full buckets.
+   * Moves a range in pieces, until it ends or a piece fails. The {@code sources} that send at the
+   * same time share the memory of {@link #WIDTH} full buckets.
    */
   CompletableFuture<Void> inPieces(long from, long to, int sources, Piece piece) {
     int senders = Math.max(1, sources);

@@ -269,7 +269,9 @@ final class ReplicaAccess {
     return vector;
   }
 
-  /** Lends room for {@code count} floats, at most {@link #bucketLength}. The caller gives it back. */
+  /**
+   * Lends room for {@code count} floats, at most {@link #bucketLength}. The caller gives it back.
+   */
   CompletableFuture<MemorySegment> takeBucket(int count) {
     return spareBucket(count)
         .map(CompletableFuture::completedFuture)

@@ -34,7 +34,9 @@ final class RoundSums<V> {
   private CompletableFuture<?> judged = CompletableFuture.allOf();
   private CompletableFuture<?> added = CompletableFuture.allOf();
 
-  /** The last work on each sum. An added sibling is removed, so that its memory can be collected. */
+  /**
+   * The last work on each sum. An added sibling is removed, so that its memory can be collected.
+   */
   private final Map<V, CompletableFuture<?>> changes = new IdentityHashMap<>();
 
   private boolean closed;

@@ -178,7 +178,9 @@ final class WorkerReplica {
         own.rosterNanos = scope.nowNanos();
         answer(
             request,
-            own.held.judged().thenCompose(all -> own.held.added())
+            own.held
+                .judged()
+                .thenCompose(all -> own.held.added())
                 .thenCompose(all -> exchange(own, roster))
                 .thenApply(total -> new TrainingMessage.Taken().encode()));
       }
