@@ -1,7 +1,6 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
-import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.replication.training.TrainingReport;
@@ -260,7 +259,7 @@ final class StepReductionDriver {
   void close() {
     deferred = Optional.empty();
     roster = Optional.empty();
-    exchange.ifPresent(last -> last.stop(new RefusedException("the round is over")));
+    exchange.ifPresent(last -> last.stop("the round is over"));
     exchange = Optional.empty();
     room = new float[0];
     total = room;

@@ -1,6 +1,7 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.argument.ArgumentBounds;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.flow.CongestionWindow;
@@ -87,12 +88,18 @@ final class SumExchange {
     IntStream.range(0, segments).filter(this::owns).forEach(this::answerIfReady);
   }
 
-  /** Ends all access to the arrays. */
-  void stop(Throwable reason) {
-    done.completeExceptionally(reason);
-    String text = FailureInspector.text(FailureInspector.cause(reason));
-    waiting.values().forEach(all -> all.values().forEach(asked -> asked.request.refuse(text)));
+  /** Ends all access to the arrays. Every round ends so, and a finished one needs no exception. */
+  void stop(String reason) {
+    if (!done.isDone()) {
+      done.completeExceptionally(new RefusedException(reason));
+    }
+    waiting.values().forEach(all -> all.values().forEach(asked -> asked.request.refuse(reason)));
     waiting.clear();
+  }
+
+  private void fail(Throwable reason) {
+    done.completeExceptionally(reason);
+    stop(FailureInspector.text(FailureInspector.cause(reason)));
   }
 
   private NodeId owner(int segment) {
@@ -157,7 +164,7 @@ final class SumExchange {
           arrived(segment);
           sender.channel().recycle(message);
         })
-        .whenComplete((read, failure) -> Optional.ofNullable(failure).ifPresent(this::stop));
+        .whenComplete((read, failure) -> Optional.ofNullable(failure).ifPresent(this::fail));
   }
 
   void serve(Request request, PeerMessage.Exchange message) {
@@ -180,7 +187,7 @@ final class SumExchange {
       try {
         add(segment, all);
       } catch (IllegalArgumentException e) {
-        stop(e);
+        fail(e);
       }
     }
     if (summed.get(segment) && waiting.containsKey(segment)) {

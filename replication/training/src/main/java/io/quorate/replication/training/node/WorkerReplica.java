@@ -134,7 +134,7 @@ final class WorkerReplica {
   /** Drops the sums of the present round. */
   void end() {
     if (sums != null) {
-      sums.exchange.stop(new RefusedException("the round is over on " + link.sender().self()));
+      sums.exchange.stop("the round is over on " + link.sender().self());
       sums.held.close();
       sums = null;
     }
@@ -212,7 +212,7 @@ final class WorkerReplica {
   private CompletableFuture<float[]> exchange(Sums own, PeerMessage.Roster roster) {
     Map<Subtree, float[]> parts = own.held.parts();
     if (parts.isEmpty()) {
-      own.exchange.stop(new RefusedException("no gradient is known to count"));
+      own.exchange.stop("no gradient is known to count");
     } else if (own == sums) {
       link.sender().meet(roster.members());
       own.wantsTotal = commitJoins != own.joins || link.slots() == neededSlots;
