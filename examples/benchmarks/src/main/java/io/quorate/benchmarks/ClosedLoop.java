@@ -91,6 +91,7 @@ final class ClosedLoop {
         (after.cpuNanos() - before.cpuNanos()) / 1e3 / count,
         after.bytesSince(before) / count,
         after.switchesSince(before) / count,
+        after.writtenSince(before) / count,
         failed.get());
   }
 }

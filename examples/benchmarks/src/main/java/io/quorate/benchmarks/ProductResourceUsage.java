@@ -13,14 +13,17 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The resources that a product has used so far. CPU time and thread switches include child
- * processes; allocation covers this JVM. The switches and allocation of threads that have ended are
- * not counted.
+ * The resources that a product has used so far. CPU time, thread switches and written bytes include
+ * child processes; allocation covers this JVM. The switches and allocation of threads that have
+ * ended are not counted.
  *
  * @param switches by thread; empty without Linux's {@code /proc}
  * @param bytes by thread
+ * @param written the bytes that each process has written for the disk, synced or not; empty without
+ *     {@code /proc}
  */
-record ProductResourceUsage(long cpuNanos, Map<Long, Long> switches, Map<Long, Long> bytes) {
+record ProductResourceUsage(
+    long cpuNanos, Map<Long, Long> switches, Map<Long, Long> bytes, Map<Long, Long> written) {
   static ProductResourceUsage now() {
     Map<Long, Long> switches = new HashMap<>();
     processes().forEach(process -> addSwitches(process.pid(), switches));
@@ -29,7 +32,9 @@ record ProductResourceUsage(long cpuNanos, Map<Long, Long> switches, Map<Long, L
     for (long id : threads.getAllThreadIds()) {
       bytes.put(id, threads.getThreadAllocatedBytes(id));
     }
-    return new ProductResourceUsage(cpuNanosNow(), switches, bytes);
+    Map<Long, Long> written = new HashMap<>();
+    processes().forEach(process -> addWritten(process.pid(), written));
+    return new ProductResourceUsage(cpuNanosNow(), switches, bytes, written);
   }
 
   static long cpuNanosNow() {
@@ -57,6 +62,25 @@ record ProductResourceUsage(long cpuNanos, Map<Long, Long> switches, Map<Long, L
         }
       }
     }
+  }
+
+  private static void addWritten(long process, Map<Long, Long> written) {
+    Path counters = Path.of("/proc", Long.toString(process), "io");
+    try {
+      for (String line : Files.readAllLines(counters)) {
+        if (line.startsWith("write_bytes:")) {
+          written.put(process, Long.valueOf(line.split("\\s+")[1]));
+        }
+      }
+    } catch (IOException e) {
+      if (Files.exists(counters)) {
+        throw new UncheckedIOException(e);
+      }
+    }
+  }
+
+  double writtenSince(ProductResourceUsage before) {
+    return written.isEmpty() ? Double.NaN : growth(before.written, written);
   }
 
   double switchesSince(ProductResourceUsage before) {

@@ -103,7 +103,25 @@ public final class SpeedTable {
         subject.rows().stream().skip(1).forEach(row -> text.append(shareOfLimit(product, row)));
       }
     }
+    if (subject.rows().getFirst().what() == SpeedRow.What.PUBLISH) {
+      text.append("\n| product | workload | bytes written for each published byte |\n");
+      text.append("| --- | --- | --- |\n");
+      for (SpeedRow row : subject.rows()) {
+        subject.products.forEach(product -> text.append(writtenBytes(product, row)));
+      }
+    }
     return text.toString();
+  }
+
+  /** The mean of all rounds, since snapshots and new files make single rounds uneven. */
+  private String writtenBytes(String product, SpeedRow row) {
+    double written =
+        outcomes.get(new Cell(row, product)).stream()
+            .mapToDouble(SpeedMeasurement::written)
+            .average()
+            .orElseThrow();
+    return String.format(
+        Locale.ROOT, "| %s | %s | %.1f |\n", product, row.name(), written / row.value().length);
   }
 
   /** The limit is the rate of the first row, which has one call in flight, times the depth. */
