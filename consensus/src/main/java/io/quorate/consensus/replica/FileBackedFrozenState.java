@@ -24,6 +24,11 @@ public interface FileBackedFrozenState extends Frozen {
     return true;
   }
 
+  /** Returns whether some of the files are batch files of the log, which 0.4.0 does not know. */
+  default boolean refersToBatchFiles() {
+    return false;
+  }
+
   /**
    * The task to run once the snapshot is durable and older ones are obsolete. The task may wait
    * behind the snapshots of other groups, so it must not refer to this state, which the memory

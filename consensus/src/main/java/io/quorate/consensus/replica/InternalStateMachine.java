@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.ShrinkableStateMachine;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.lsm.BatchFiles;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.rights.RequiredRight;
 import java.util.List;
@@ -71,6 +72,11 @@ public interface InternalStateMachine<C, R> extends ShrinkableStateMachine<C, R>
 
   /** Called once, before all other methods, when this machine's group starts. */
   default void joined(InternalReplica<C, R> replica) {}
+
+  /** The files for large batches of the log, if the state refers to them; after {@link #joined}. */
+  default Optional<BatchFiles> batchFiles() {
+    return Optional.empty();
+  }
 
   /** Called on the executor of commands once no method is called any more. */
   default void ended() {}

@@ -49,6 +49,13 @@ import org.slf4j.LoggerFactory;
  * If the sync of such a file fails, the member stops, and its next start restores the messages from
  * its log.
  *
+ * <p>Once messages move to files, a replica writes a batch of 64 KiB or more only once, to a file
+ * that the log and the topics share. This needs messages of mostly 256 bytes or more, and members
+ * that all run 0.5.0. Such a batch waits for a second sync, so a disk whose syncs take more than 2
+ * ms uses these files only while batches overlap. Messages are still copied if a partition's share
+ * of the batches is too small to be read efficiently, or if other topics leave much of a file
+ * unused.
+ *
  * <p>Messages move to files beyond 64 MiB for all topics; compacted topics stay in the heap. After
  * {@code delete} or {@code change}, the next snapshot frees the files, and publishing resumes. On a
  * slow disk, publishing may wait for up to 10 s during a snapshot, and is then refused. {@code

@@ -15,6 +15,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lifecycle.LoopPool;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.lsm.BatchFiles;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.memory.MemoryShares;
@@ -56,6 +57,7 @@ import org.slf4j.LoggerFactory;
  * <p>A snapshot is {@code int8 1 | int32 length | Streams | BrokerSnapshot}. If it refers to files,
  * it is {@code int8 2 | int32 length | Streams | int32 length | RunFile* | BrokerSnapshot}.
  * Snapshots copy the files instead while the {@link FileSnapshotGate} is closed.
+ * Some of the files may be {@link BatchFiles} of the log, once the level of 0.5.0 is recorded.
  */
 final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResult> {
   private static final Logger log = LoggerFactory.getLogger(TopicMachine.class);
@@ -85,6 +87,9 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
 
   /** The files with older messages; null if all are in the heap. */
   private RunFolder folder;
+
+  /** The large batches of the log, in {@link #folder}; null without that folder. */
+  private BatchFiles batches;
 
   private FileBrokerHistory history;
 
@@ -203,6 +208,7 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
               executor.get(),
               replica.writer(),
               replica.environment().random("runs/" + replica.group())::nextLong);
+      batches = new BatchFiles(folder);
       MemoryShares.Share share =
           MemoryShares.of(replica.environment()).join(MAX_HEAP_BYTES);
       heapShare = share;
@@ -214,10 +220,21 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
                   : Math.min(share.bytes(), budget.limitBytes() / PARTS_OF_BUDGET);
       core =
           BrokerCore.withHistory(
-              () -> history = new FileBrokerHistory(folder, restored, fileSnapshots.isOpen()),
+              this::openHistory,
               // On the loop, messages stay in the heap until the next task, which is not run there.
               () -> applyLoop.inLoop() ? Long.MAX_VALUE : heapLimitBytes.getAsLong());
     }
+  }
+
+  private FileBrokerHistory openHistory() {
+    history = new FileBrokerHistory(folder, restored, fileSnapshots.isOpen());
+    history.referTo(batches);
+    return history;
+  }
+
+  @Override
+  public Optional<BatchFiles> batchFiles() {
+    return Optional.ofNullable(batches);
   }
 
   private WallTimeConverter openTimes() {
@@ -294,6 +311,8 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
     countMessages();
     if (usesFiles) {
       fileSnapshots.filesAreUsed();
+      // Until the level is recorded, this node may go back to a release that needs the copies.
+      batches.want(core.hasRetryLevel() && fileSnapshots.isOpen() && history.wantsBatchFiles());
     }
     return new TopicResult.Applied(outcomes);
   }
@@ -394,9 +413,9 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
       };
     }
     fileSnapshots.snapshotTaken();
+    core.moveDurableMessages();
     FileBrokerHistory.Sealed sealed = history.seal();
-    List<RunFile> files = sealed.files();
-    boolean refers = fileSnapshots.isOpen() && !files.isEmpty();
+    boolean refers = fileSnapshots.isOpen() && history.hasFiles();
     if (refers) {
       history.beginReferring();
     }
@@ -409,7 +428,7 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
           replica.environment().faults().reached("topics.snapshot-with-files");
           sealed.force();
           ByteWriter list = new ByteWriter();
-          RunFile.LIST.write(list, files);
+          RunFile.LIST.write(list, sealed.files());
           writeBlock(out, list);
         }
         broker.writeTo(out);
@@ -421,9 +440,14 @@ final class TopicMachine implements InternalStateMachine<TopicCommand, TopicResu
       }
 
       @Override
+      public boolean refersToBatchFiles() {
+        return sealed.hasBatchFiles();
+      }
+
+      @Override
       public List<RunFile> files() {
         // The newest come first, since retention may delete the oldest during a transfer.
-        List<RunFile> inOrder = new ArrayList<>(refers ? files : List.of());
+        List<RunFile> inOrder = new ArrayList<>(refers ? sealed.files() : List.of());
         Collections.reverse(inOrder);
         return inOrder;
       }

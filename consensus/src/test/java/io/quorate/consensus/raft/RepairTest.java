@@ -115,7 +115,7 @@ class RepairTest {
 
       assertThatThrownBy(started::join)
           .hasCauseInstanceOf(StorageException.class)
-          .hasMessageContaining("version 3");
+          .hasMessageContaining("version 4");
       assertThat(node.disk().paths()).contains(snapshot);
     }
   }
@@ -391,7 +391,7 @@ class RepairTest {
   private static void raiseVersion(SimDisk disk, String path) {
     byte[] old = disk.visible(path);
     byte[] fresh = old.clone();
-    fresh[4] = 3;
+    fresh[4] = 4;
     CRC32C crc = new CRC32C();
     crc.update(fresh, 0, fresh.length - 4);
     ByteBuffer.wrap(fresh).putInt(fresh.length - 4, (int) crc.getValue());

@@ -14,8 +14,11 @@ import java.util.List;
  * @param crc the CRC32C of the content
  */
 public record RunFile(String name, long bytes, int crc) {
-  /** The beginning of all names. */
+  /** The beginning of the names of files that the state has written. */
   public static final String PREFIX = "run-";
+
+  /** The beginning of the names of {@link BatchFiles}, which releases up to 0.4.0 never delete. */
+  public static final String BATCH_PREFIX = "batch-";
 
   private static final int MAX_NAME_BYTES = 64;
   private static final int MIN_FILE_BYTES = 6;
@@ -60,6 +63,6 @@ public record RunFile(String name, long bytes, int crc) {
 
   /** Returns whether {@code name} may be the name of a run. */
   public static boolean isName(String name) {
-    return name.matches(PREFIX + "[0-9a-f]{16}");
+    return name.matches("(" + PREFIX + "|" + BATCH_PREFIX + ")[0-9a-f]{16}");
   }
 }

@@ -8,9 +8,11 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
@@ -21,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The files of one state, which may consist of several {@link LsmTree}s. Deletes a file when no
- * tree uses it and no snapshot refers to it.
+ * tree uses it, no snapshot refers to it, and it is not {@linkplain #hold held}.
  *
  * <p>A state belongs to its owner, an executor that runs one task at a time. Another such executor
  * writes and deletes files, so the owner only reads them. Thread-safe.
@@ -40,6 +42,15 @@ public final class RunFolder {
 
   /** The files of each snapshot that exists or may exist, by its number. */
   private final TreeMap<Long, Set<String>> snapshots = new TreeMap<>();
+
+  /** The number of holds of each held file. Commits must not wait for the monitor of deletions. */
+  private final Map<String, Integer> holds = new ConcurrentHashMap<>();
+
+  /** True while a log may refer to batch files that it does not hold yet. */
+  private boolean suspended;
+
+  /** True if unknown files were deleted while that was {@link #suspended}. */
+  private boolean sweepDue;
 
   private long lastSnapshot;
   private volatile Consumer<CorruptionException> damage = found -> {};
@@ -63,10 +74,14 @@ public final class RunFolder {
   }
 
   /** Returns a name that no file of a snapshot has, even if a simulation repeats its numbers. */
-  synchronized String newName() {
+  String newName() {
+    return newName(RunFile.PREFIX);
+  }
+
+  private synchronized String newName(String prefix) {
     String name;
     do {
-      name = RunFile.PREFIX + String.format(Locale.ROOT, "%016x", random.getAsLong());
+      name = prefix + String.format(Locale.ROOT, "%016x", random.getAsLong());
     } while (isReferred(name));
     return name;
   }
@@ -176,13 +191,59 @@ public final class RunFolder {
 
   /** Deletes {@code file}, which no tree uses, once no snapshot refers to it. */
   public synchronized void unused(RunFile file) {
-    unused.add(file.name());
+    unused(file.name());
+  }
+
+  private synchronized void unused(String name) {
+    unused.add(name);
     deleteUnused();
+  }
+
+  /** Returns the name for a new batch file, which the caller {@linkplain #hold holds}. */
+  String newBatchFile() {
+    String name = newName(RunFile.BATCH_PREFIX);
+    hold(name);
+    return name;
+  }
+
+  /** Keeps the file {@code name} until one more {@link #release}. */
+  public void hold(String name) {
+    holds.merge(name, 1, Integer::sum);
+  }
+
+  /** As {@link #hold}; returns false and does nothing if the file may have been deleted. */
+  public boolean holdIfHeld(String name) {
+    return holds.computeIfPresent(name, (_, count) -> count + 1) != null;
+  }
+
+  /** Ends one hold. After the last, the file is deleted once no snapshot refers to it. */
+  public void release(String name) {
+    if (holds.computeIfPresent(name, (_, count) -> count == 1 ? null : count - 1) == null) {
+      write(() -> unused(name));
+    }
+  }
+
+  /** Deletes no batch file until {@link #resumeDeletion}. */
+  synchronized void suspendDeletion() {
+    suspended = true;
+  }
+
+  /** Deletes the files that have become obsolete meanwhile. */
+  void resumeDeletion() {
+    write(this::resume);
+  }
+
+  private synchronized void resume() {
+    suspended = false;
+    deleteUnused();
+    if (sweepDue) {
+      sweep();
+    }
   }
 
   private synchronized void deleteUnused() {
     unused.removeIf(name -> {
-      boolean free = !isReferred(name);
+      boolean free = isFree(name);
       if (free) {
         write(() -> deleteIfFree(name));
       }
@@ -190,13 +251,19 @@ public final class RunFolder {
     });
   }
 
+  /** A batch file stays until both the log and the snapshot of an earlier process are known. */
+  private boolean isFree(String name) {
+    return !isReferred(name) && (swept && !suspended || !name.startsWith(RunFile.BATCH_PREFIX));
+  }
+
   private boolean isReferred(String name) {
-    return snapshots.values().stream().anyMatch(files -> files.contains(name));
+    return holds.containsKey(name)
+        || snapshots.values().stream().anyMatch(files -> files.contains(name));
   }
 
   /** Deletes {@code name}, unless a snapshot was received meanwhile that refers to it. */
   private synchronized void deleteIfFree(String name) {
-    if (isReferred(name)) {
+    if (!isFree(name)) {
       unused.add(name);
     } else {
       delete(name);
@@ -212,8 +279,8 @@ public final class RunFolder {
   }
 
   /**
-   * Deletes all runs but {@code files}, to which the present snapshot refers. Blocks; call this
-   * while the owner has no work.
+   * Deletes all runs but the held ones and {@code files}, to which the present snapshot refers.
+   * Blocks; call this while the owner has no work.
    */
   public synchronized void restore(Collection<RunFile> files) {
     Set<String> present = new LinkedHashSet<>();
@@ -235,8 +302,9 @@ public final class RunFolder {
   }
 
   private synchronized void deleteUnknown() {
+    sweepDue = suspended;
     for (String name : storage.list(directory)) {
-      if (RunFile.isName(name) && !isReferred(name)) {
+      if (RunFile.isName(name) && isFree(name)) {
         delete(name);
       }
     }

@@ -7,9 +7,11 @@ import io.quorate.consensus.raft.core.JournalReplay;
 import io.quorate.consensus.raft.core.LogView;
 import io.quorate.consensus.raft.core.MemberIncarnation;
 import io.quorate.consensus.raft.core.SnapshotMark;
+import io.quorate.consensus.raft.storage.BatchFileJournal;
 import io.quorate.consensus.raft.storage.DirectoryId;
 import io.quorate.consensus.raft.storage.ForcedRecoveryMarkers;
 import io.quorate.consensus.raft.storage.Home;
+import io.quorate.consensus.raft.storage.Journal;
 import io.quorate.consensus.raft.storage.JournalDriver;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.raft.storage.SnapshotParts;
@@ -124,10 +126,11 @@ public final class OfflineRaftFiles {
   }
 
   /** The journal is only read, so no unit ever becomes durable. */
-  private WalJournal journalOf(String group) {
+  private Journal journalOf(String group) {
     EventLoop loop = environment.eventLoop(ClientService.LOOP);
     WalJournal.Syncs syncs = new WalJournal.Syncs(environment.clock());
-    return new WalJournal(log.log(ClientService.idOf(group), loop), syncs, null);
+    WalJournal units = new WalJournal(log.log(ClientService.idOf(group), loop), syncs, null);
+    return new BatchFileJournal(units, Optional.empty(), environment, group, scope);
   }
 
   private Report describe(String group, LogView entries) {

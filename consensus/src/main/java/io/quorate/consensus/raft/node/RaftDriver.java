@@ -129,7 +129,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   /** Recovers, then takes part; called once the log of the node is open. */
   void start() {
     publishedStatus.meters().open();
-    journal.open(node.journal(group.name(), this));
+    journal.open(node.journal(group, state.scope(), this));
     new GroupStateLoader<>(state, snapshots)
         .run()
         .whenComplete((recovered, error) -> {
@@ -332,6 +332,15 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     long persist = journal.durable(unit);
     step(new Input.Stored(persist, state.nowNanos()));
     sender.release(persist);
+  }
+
+  @Override
+  public void ready() {
+    try {
+      journal.retry();
+    } catch (RuntimeException e) {
+      fail("cannot write the waiting entries to the log", e);
+    }
   }
 
   @Override

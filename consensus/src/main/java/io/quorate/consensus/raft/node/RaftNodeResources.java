@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.apply.LocalGroupConfig;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.MemberIncarnation;
+import io.quorate.consensus.raft.storage.BatchFileJournal;
 import io.quorate.consensus.raft.storage.GroupDeletionMarkers;
 import io.quorate.consensus.raft.storage.Journal;
 import io.quorate.consensus.raft.storage.MemoryGroupJournal;
@@ -14,6 +15,7 @@ import io.quorate.consensus.replica.InternalStateMachine;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.lifecycle.LoopPool;
+import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.rights.PeerAuthorizer;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Endpoint;
@@ -173,10 +175,18 @@ public final class RaftNodeResources {
     return Optional.ofNullable(wal);
   }
 
-  Journal journal(String group, Journal.Durable listener) {
-    return wal == null
-        ? new MemoryGroupJournal(loop, listener)
-        : new WalJournal(wal.log(ClientService.idOf(group), loop), syncs, listener);
+  Journal journal(LocalGroupConfig<?, ?> group, Scope scope, Journal.Durable listener) {
+    if (wal == null) {
+      return new MemoryGroupJournal(loop, listener);
+    }
+    return new BatchFileJournal(
+        new WalJournal(wal.log(ClientService.idOf(group.name()), loop), syncs, listener),
+        group.machine() instanceof InternalStateMachine<?, ?> own
+            ? own.batchFiles()
+            : Optional.empty(),
+        environment,
+        group.name(),
+        scope);
   }
 
   /** Reports to the journals that the log is durable up to {@code position}. */

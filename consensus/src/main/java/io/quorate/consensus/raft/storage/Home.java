@@ -84,14 +84,15 @@ public final class Home {
 
   private void setAsideDamaged(String group) {
     SnapshotFiles files = new SnapshotFiles(storage, group);
+    SnapshotParts parts = new SnapshotParts(storage, group);
     Optional<SnapshotFiles.Stored> newest;
     try {
       newest = files.newest();
     } catch (CorruptionException e) {
       files.setAside(e.path());
-      return;
+      newest = Optional.empty();
     }
-    SnapshotParts parts = new SnapshotParts(storage, group);
+    parts.setAsideBatchFiles(newest.map(SnapshotFiles.Stored::parts).orElse(List.of()));
     newest.ifPresent(
         stored -> {
           try {

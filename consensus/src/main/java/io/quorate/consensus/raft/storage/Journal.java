@@ -15,6 +15,22 @@ public interface Journal {
   /** The heap that the units or their positions take. */
   long memoryBytes();
 
+  /** Called once all units have been read, before the first append. */
+  default void recovered() {}
+
+  /** Begins the work that must precede the append of {@code unit}; in the order of appends. */
+  default void prepare(Effect.Persist unit) {}
+
+  /** Returns whether the next unit may be appended; if not, {@link Durable#ready} follows. */
+  default boolean isReady(Effect.Persist unit) {
+    return true;
+  }
+
+  /** Returns whether the units under way are more than the disk keeps up with. */
+  default boolean isBehind() {
+    return false;
+  }
+
   /**
    * Appends a unit; {@link Durable} tells when it is on disk.
    *
@@ -42,6 +58,9 @@ public interface Journal {
   interface Durable {
     /** All units up to number {@code unit} are durable. */
     void durable(long unit);
+
+    /** Further units are {@linkplain Journal#isReady ready}. */
+    default void ready() {}
 
     /** The journal has stopped for good. */
     void failed(RuntimeException cause);

@@ -32,6 +32,14 @@ public final class JournalDriver {
 
   private long durablePersist;
 
+  /** True if the journal had no room for the first waiting persist. */
+  private boolean refused;
+
+  /** The index of the latest drop, which is repeated after the persists that were waiting then. */
+  private long obsoleteIndex;
+
+  private int appendsUntilDrop;
+
   /** {@code reserved} returns whether the free space of the disk is needed to free more. */
   public JournalDriver(BooleanSupplier reserved) {
     this.reserved = reserved;
@@ -61,6 +69,7 @@ public final class JournalDriver {
 
   /** Continues after the last unit of the previous run. */
   public void begin(JournalReplay finished) {
+    journal.recovered();
     finished.reset().ifPresent(this::write);
     offset = journal.lastUnit();
   }
@@ -99,16 +108,23 @@ public final class JournalDriver {
   }
 
   public void append(Effect.Persist persist) {
+    journal.prepare(persist);
+    waiting.addLast(persist);
     retry();
-    if (!waiting.isEmpty() || !tryAppend(persist)) {
-      waiting.addLast(persist);
-    }
   }
 
-  /** Writes the persists that were waiting for room. */
+  /** Writes the persists that were waiting for room, or for their preparation. */
   public void retry() {
-    while (!waiting.isEmpty() && tryAppend(waiting.peekFirst())) {
+    refused = false;
+    while (!waiting.isEmpty() && journal.isReady(waiting.peekFirst())) {
+      if (!tryAppend(waiting.peekFirst())) {
+        refused = true;
+        return;
+      }
       waiting.pollFirst();
+      if (appendsUntilDrop > 0 && --appendsUntilDrop == 0) {
+        dropAppended();
+      }
     }
   }
 
@@ -134,7 +150,7 @@ public final class JournalDriver {
 
   /** Returns whether nothing more can be written now. */
   public boolean isBehind() {
-    return !waiting.isEmpty();
+    return refused || (journal != null && journal.isBehind());
   }
 
   /** The problem with the disk; empty if there is none. */
@@ -157,6 +173,17 @@ public final class JournalDriver {
 
   /** Drops the log up to {@code index}, which is no longer needed. */
   public void drop(long index) {
+    obsoleteIndex = index;
+    appendsUntilDrop = waiting.size();
+    dropAppended();
+  }
+
+  private void dropAppended() {
+    long index = obsoleteIndex;
+    for (Effect.Persist next : waiting) {
+      // A replay needs the unit whose entries a waiting one replaces.
+      index = next.fromIndex() > 0 ? Math.min(index, next.fromIndex() - 1) : index;
+    }
     if (units.drop(index)) {
       journal.dropBefore(units.firstUnit());
     }

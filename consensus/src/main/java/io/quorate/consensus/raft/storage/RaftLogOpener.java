@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.storage.CorruptionException;
+import io.quorate.core.wal.LogicalLog;
 import io.quorate.core.wal.WalOptions;
 import io.quorate.core.wal.WriteAheadLog;
 import java.util.List;
@@ -18,6 +19,7 @@ import org.slf4j.LoggerFactory;
 /** Opens the log of a node, and repairs damage if repair is enabled. */
 public final class RaftLogOpener {
   private static final Logger log = LoggerFactory.getLogger(RaftLogOpener.class);
+  private static final long CHECKED_BYTES = 1 << 20;
 
   private final Environment environment;
   private final WalOptions walOptions;
@@ -68,7 +70,7 @@ public final class RaftLogOpener {
 
   private CompletableFuture<Opened> open(boolean repair) {
     return CompletableFuture.supplyAsync(() -> found(repair), blocking)
-        .thenComposeAsync(this::openLog, loop)
+        .thenComposeAsync(found -> openLog(found, repair), loop)
         .handleAsync(
             (opened, error) -> {
               Throwable cause = FailureInspector.cause(error);
@@ -91,12 +93,45 @@ public final class RaftLogOpener {
         home.log(), home.fetching(), new ForcedRecoveryMarkers(environment.storage()).groups());
   }
 
-  private CompletableFuture<Opened> openLog(Found found) {
+  private CompletableFuture<Opened> openLog(Found found, boolean repair) {
     return WriteAheadLog.open(environment, found.directory(), loop, walOptions)
+        .thenComposeAsync(
+            opened -> repair ? checkBatchFiles(opened) : CompletableFuture.completedFuture(opened),
+            loop)
         .thenApplyAsync(
             opened -> new Opened(opened, birth(opened), found.fetching(), found.recovering()),
             blocking)
         .thenApplyAsync(opened -> opened, loop);
+  }
+
+  /** Reads the units to which the log refers. Closes the log if that fails. */
+  private CompletableFuture<WriteAheadLog> checkBatchFiles(WriteAheadLog opened) {
+    CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
+    for (long id : opened.logIds()) {
+      LogicalLog units = opened.log(id);
+      all = all.thenComposeAsync(_ -> checkBatchFiles(units, units.firstIndex()), loop);
+    }
+    return all.thenApply(_ -> opened)
+        .exceptionallyCompose(
+            failure -> opened.shutdown().thenCompose(_ -> CompletableFuture.failedFuture(failure)));
+  }
+
+  private CompletableFuture<Void> checkBatchFiles(LogicalLog units, long from) {
+    if (from == units.nextIndex()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return units
+        .read(from, CHECKED_BYTES)
+        .thenApplyAsync(this::checkReferences, blocking)
+        .thenComposeAsync(checked -> checkBatchFiles(units, from + checked), loop);
+  }
+
+  /** Returns the number of {@code records}. Blocks. */
+  private int checkReferences(List<byte[]> records) {
+    records.stream()
+        .filter(UnitReference::isOne)
+        .forEach(record -> UnitReference.decode(record).read(environment.storage()));
+    return records.size();
   }
 
   /** The directory id is the nonce of the log, unless the directory was copied. */

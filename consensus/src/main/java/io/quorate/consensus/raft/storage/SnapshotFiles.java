@@ -35,14 +35,14 @@ import java.util.zip.CRC32C;
  * <pre>
  * bytes  field
  * 4      magic "QRSN"
- * 1      version, 1 or 2
+ * 1      version, 1 to 3; 3 is 2 with batch files in its list
  * 4      length of the header
  * n      length and name of the group, then the mark
  * 4      length of the sessions
  * n      sessions
  * rest   state, as the state machine wrote it
- * n      only in version 2: the files to which the state refers, see {@link SnapshotParts}
- * 4      only in version 2: length of the list of files
+ * n      from version 2: the files to which the state refers, see {@link SnapshotParts}
+ * 4      from version 2: length of the list of files
  * 4      CRC32C of all before
  * </pre>
  */
@@ -55,6 +55,7 @@ public final class SnapshotFiles {
   private static final int MAGIC = 0x5152534e;
   private static final int VERSION = 1;
   private static final int VERSION_WITH_PARTS = 2;
+  private static final int VERSION_WITH_BATCHES = 3;
   private static final int FRONT_BYTES = 9;
   private static final int MAX_HEADER_BYTES = 1 << 20;
 
@@ -170,7 +171,11 @@ public final class SnapshotFiles {
         frozen instanceof FileBackedFrozenState own && own.refersToFiles()
             ? Optional.of(own)
             : Optional.empty();
-    byte[] header = header(mark, referring.isPresent() ? VERSION_WITH_PARTS : VERSION);
+    int version =
+        referring
+            .map(own -> own.refersToBatchFiles() ? VERSION_WITH_BATCHES : VERSION_WITH_PARTS)
+            .orElse(VERSION);
+    byte[] header = header(mark, version);
     try (StorageFile file = storage.create(path)) {
       StorageOutput out = new StorageOutput(file);
       out.write(header);
@@ -350,7 +355,15 @@ public final class SnapshotFiles {
   /** The names of the files that the group has written, with the snapshots last. */
   public List<String> ownFiles() {
     List<String> prefixes =
-        List.of(PREFIX, DAMAGED, UNFINISHED, WRITING, IMPORT, RunFile.PREFIX, KIND_PREFIX);
+        List.of(
+            PREFIX,
+            DAMAGED,
+            UNFINISHED,
+            WRITING,
+            IMPORT,
+            RunFile.PREFIX,
+            RunFile.BATCH_PREFIX,
+            KIND_PREFIX);
     return storage.list(directory).stream()
         .filter(name -> prefixes.stream().anyMatch(name::startsWith))
         .sorted()
@@ -393,9 +406,9 @@ public final class SnapshotFiles {
             path, size - 4, "CRC32C " + stored.getInt(0) + ", the contents have " + crc);
       }
       int version = front.get(4);
-      if (version != VERSION && version != VERSION_WITH_PARTS) {
+      if (version < VERSION || version > VERSION_WITH_BATCHES) {
         throw new StorageException(
-            path + " has version " + version + " at offset 4; this release knows 1 and 2");
+            path + " has version " + version + " at offset 4; this release knows 1 to 3");
       }
       int headerBytes = front.getInt(5);
       if (headerBytes < 0 || headerBytes > Math.min(MAX_HEADER_BYTES, size - FRONT_BYTES - 8)) {

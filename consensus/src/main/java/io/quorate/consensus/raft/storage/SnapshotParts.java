@@ -37,7 +37,17 @@ public final class SnapshotParts {
 
   /** Returns those of {@code files} that are not here yet. */
   public List<RunFile> missing(List<RunFile> files) {
-    return files.stream().filter(file -> !storage.exists(path(file))).toList();
+    return files.stream().filter(file -> !isHere(file)).toList();
+  }
+
+  /** A directory that was restored from a copy may have only the beginning of a batch file. */
+  private boolean isHere(RunFile file) {
+    if (!storage.exists(path(file))) {
+      return false;
+    }
+    try (StorageFile open = storage.openToRead(path(file))) {
+      return open.size() == file.bytes();
+    }
   }
 
   /**
@@ -63,6 +73,16 @@ public final class SnapshotParts {
     for (RunFile file : files) {
       if (storage.exists(path(file))) {
         storage.rename(path(file), directory + "/" + SnapshotFiles.DAMAGED + file.name());
+      }
+    }
+  }
+
+  /** Sets aside the batch files of a former log, except for {@code kept}. */
+  void setAsideBatchFiles(List<RunFile> kept) {
+    List<String> keptNames = kept.stream().map(RunFile::name).toList();
+    for (String name : storage.list(directory)) {
+      if (name.startsWith(RunFile.BATCH_PREFIX) && !keptNames.contains(name)) {
+        storage.rename(directory + "/" + name, directory + "/" + SnapshotFiles.DAMAGED + name);
       }
     }
   }

@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.core.Units;
 import io.quorate.core.Clock;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.wal.LogicalLog;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -22,7 +23,7 @@ public final class WalJournal implements Journal {
 
   /** Appends of all groups of a node in their order, so that one sync is told to all it covers. */
   public static final class Syncs {
-    private record Waiting(long position, WalJournal journal, long unit) {}
+    private record Waiting(long position, WalJournal journal, long unit, int bytes) {}
 
     private final Deque<Waiting> waiting = new ArrayDeque<>();
     private final MedianEstimator syncTime = new MedianEstimator();
@@ -56,6 +57,7 @@ public final class WalJournal implements Journal {
       }
       while (!waiting.isEmpty() && waiting.peekFirst().position <= position) {
         Waiting next = waiting.pollFirst();
+        next.journal.unsyncedBytes -= next.bytes;
         Waiting after = waiting.peekFirst();
         boolean more = after != null && after.journal == next.journal && after.position <= position;
         if (!more) {
@@ -68,6 +70,12 @@ public final class WalJournal implements Journal {
   private final LogicalLog log;
   private final Syncs syncs;
   private final Durable listener;
+
+  /** The size of the units that are not durable yet. */
+  private long unsyncedBytes;
+
+  /** The position at which the latest drop is durable; negative if the log has refused it. */
+  private long dropPosition;
 
   public WalJournal(LogicalLog log, Syncs syncs, Durable listener) {
     this.log = log;
@@ -92,11 +100,53 @@ public final class WalJournal implements Journal {
 
   @Override
   public long append(Effect.Persist unit) {
+    return append(Units.pieces(unit), 0);
+  }
+
+  /** Appends a record that stands for a unit of {@code unitBytes}. */
+  long append(byte[] record, int unitBytes) {
+    return append(new ByteBuffer[] {ByteBuffer.wrap(record)}, unitBytes);
+  }
+
+  private long append(ByteBuffer[] pieces, int otherBytes) {
     long number = log.nextIndex();
     // Data that the core wants stored was admitted before, or is needed to elect a leader.
-    long position = log.appendReserved(Units.pieces(unit));
-    syncs.add(new Syncs.Waiting(position, this, number));
+    long position = log.appendReserved(pieces);
+    int bytes = otherBytes;
+    for (ByteBuffer piece : pieces) {
+      bytes += piece.remaining();
+    }
+    unsyncedBytes += bytes;
+    syncs.add(new Syncs.Waiting(position, this, number, bytes));
     return number;
+  }
+
+  long unsyncedBytes() {
+    return unsyncedBytes;
+  }
+
+  /** As {@link Syncs#usualNanos}. */
+  long usualSyncNanos() {
+    return syncs.usualNanos();
+  }
+
+  Durable listener() {
+    return listener;
+  }
+
+  /** Runs {@code task} once the latest drop is durable; never if the log stops before. */
+  void afterDrop(Runnable task) {
+    if (dropPosition >= 0) {
+      log.durable(dropPosition)
+          .whenComplete((_, failure) -> {
+            if (failure == null) {
+              task.run();
+            } else {
+              // The log reports its failure to all its groups.
+              logger.debug("drop not durable, the batch files stay", failure);
+            }
+          });
+    }
   }
 
   @Override
@@ -112,9 +162,10 @@ public final class WalJournal implements Journal {
   @Override
   public void dropBefore(long unit) {
     try {
-      log.dropPrefix(unit);
+      dropPosition = log.dropPrefix(unit);
     } catch (StorageException e) {
       // The log has just stopped, and is about to report that to all its groups.
+      dropPosition = -1;
       logger.debug("obsolete units stay in the stopped log before={}", unit, e);
     }
   }

@@ -8,10 +8,14 @@ import io.quorate.consensus.raft.core.JournalReplay;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.core.RaftEntry;
 import io.quorate.consensus.raft.core.SnapshotMark;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -50,6 +54,37 @@ class JournalDriverTest {
         check(random.nextInt(base + 1, terms.size()), random);
       }
     }
+  }
+
+  @Test
+  void a_drop_keeps_the_unit_whose_entries_a_waiting_one_replaces() {
+    boolean[] isReady = {true};
+    InvocationHandler slow =
+        (_, method, arguments) ->
+            method.getName().equals("isReady") ? isReady[0] : method.invoke(journal, arguments);
+    keeper = new JournalDriver(() -> false);
+    keeper.open(
+        (Journal)
+            Proxy.newProxyInstance(
+                Journal.class.getClassLoader(), new Class<?>[] {Journal.class}, slow));
+    appendEntries(1, 1, 4);
+    appendEntries(1, 5, 6);
+    isReady[0] = false;
+    appendEntries(2, 3, 8);
+    appendEntries(2, 9, 9);
+
+    keeper.drop(8);
+    assertThat(journal.firstUnit()).isOne();
+    isReady[0] = true;
+    keeper.retry();
+
+    assertThat(journal.firstUnit()).isEqualTo(4);
+  }
+
+  private void appendEntries(long term, int first, int last) {
+    List<RaftEntry> entries =
+        Collections.nCopies(last - first + 1, RaftEntry.of(Proposal.noop(), term, 0));
+    append(term, Optional.empty(), first, entries);
   }
 
   private void check(int from, Random random) {

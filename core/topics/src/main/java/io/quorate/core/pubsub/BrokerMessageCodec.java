@@ -7,6 +7,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.broker.BrokerMessageAccess;
 import io.quorate.core.pubsub.broker.Fields;
 import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
+import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -14,6 +15,11 @@ import java.util.TreeMap;
 
 /** Gives brokers access to the internals of messages. */
 final class BrokerMessageCodec implements BrokerMessageAccess {
+  private static final int MIN_SHARED_BYTES = 1 << 10;
+
+  /** A shared payload is at least this fraction of its array. */
+  private static final int SHARED_PARTS = 2;
+
   /** Checks the arguments as the broker does. */
   static Message.Stamp stamp(String producer, long sequence) {
     return stamp(new ProducerSequence(producer, sequence));
@@ -59,11 +65,25 @@ final class BrokerMessageCodec implements BrokerMessageAccess {
 
   @Override
   public Message read(ByteReader in) {
+    return read(in, false);
+  }
+
+  @Override
+  public Message readSharing(ByteReader in) {
+    return read(in, true);
+  }
+
+  private static Message read(ByteReader in, boolean mayShare) {
     String key = Fields.key(in);
     int count = Fields.headerCount(in);
     SortedMap<String, String> headers = count == 0 ? Message.NO_HEADERS : headers(in, count);
     Message.Stamp producer = Fields.producer(in).map(BrokerMessageCodec::stamp).orElse(null);
-    return Message.owning(key, headers, in.block(), producer);
+    int length = in.varint(in.remaining(), "block");
+    // A message that the application keeps holds the whole array in the heap.
+    return mayShare && length >= Math.max(MIN_SHARED_BYTES, in.array().length / SHARED_PARTS)
+        ? Message.sharing(
+            key, headers, ByteBuffer.wrap(in.array(), in.skip(length), length), producer)
+        : Message.owning(key, headers, in.bytes(length), producer);
   }
 
   private static SortedMap<String, String> headers(ByteReader in, int count) {

@@ -34,7 +34,13 @@ public final class Message {
 
   private final String key;
   private final SortedMap<String, String> headers;
+
+  /** Null if the payload is {@link #shared}. */
   private final byte[] payload;
+
+  /** The payload as a part of a larger array; null unless a broker has delivered a large one. */
+  private final SharedPayload shared;
+
   private final Stamp producer;
   private final int sizeBytes;
 
@@ -51,12 +57,23 @@ public final class Message {
       byte[] payload,
       Stamp producer,
       long deliverAtMillis) {
+    this(key, headers, payload, null, producer, deliverAtMillis);
+  }
+
+  private Message(
+      String key,
+      SortedMap<String, String> headers,
+      byte[] payload,
+      SharedPayload shared,
+      Stamp producer,
+      long deliverAtMillis) {
+    this.shared = shared;
     this.deliverAtMillis = deliverAtMillis;
     this.key = key;
     this.headers = headers;
     this.payload = payload;
     this.producer = producer;
-    int size = key.length() + payload.length;
+    int size = key.length() + payloadBytes();
     if (!headers.isEmpty()) {
       for (var header : headers.entrySet()) {
         size += header.getKey().length() + header.getValue().length();
@@ -133,6 +150,12 @@ public final class Message {
     return new Message(key, headers, payload, producer);
   }
 
+  /** As {@link #owning}, for a payload in a larger array that never changes. */
+  static Message sharing(
+      String key, SortedMap<String, String> headers, ByteBuffer payload, Stamp producer) {
+    return new Message(key, headers, null, new SharedPayload(payload), producer, 0);
+  }
+
   /**
    * With {@code key}: messages of one key stay in order.
    *
@@ -145,7 +168,7 @@ public final class Message {
     }
     requireKey(key);
     return new Message(
-        Text.requireWellFormed("key", key), headers, payload, producer, deliverAtMillis);
+        Text.requireWellFormed("key", key), headers, rawPayload(), producer, deliverAtMillis);
   }
 
   private static void requireKey(String key) {
@@ -229,12 +252,12 @@ public final class Message {
   /** With the sequence by which a repeated message is recognised on a DEDUP topic. */
   public Message withProducer(String producer, long sequence) {
     return new Message(
-        key, headers, payload, BrokerMessageCodec.stamp(producer, sequence), deliverAtMillis);
+        key, headers, rawPayload(), BrokerMessageCodec.stamp(producer, sequence), deliverAtMillis);
   }
 
   Message relabelled(SortedMap<String, String> headers) {
     return new Message(
-        key, Collections.unmodifiableSortedMap(headers), payload, producer, deliverAtMillis);
+        key, Collections.unmodifiableSortedMap(headers), rawPayload(), producer, deliverAtMillis);
   }
 
   /**
@@ -260,7 +283,7 @@ public final class Message {
       throw new IllegalArgumentException("time must be before the year 10000, was " + time);
     }
     long millis = time.isAfter(Instant.EPOCH) ? time.plusNanos(999_999).toEpochMilli() : 1;
-    return new Message(key, headers, payload, producer, millis);
+    return new Message(key, headers, rawPayload(), producer, millis);
   }
 
   /** When it is to be delivered; empty if at once, and after it was delivered. */
@@ -273,7 +296,7 @@ public final class Message {
   Message asStored() {
     return producer == null && deliverAtMillis == 0
         ? this
-        : new Message(key, headers, payload, null);
+        : new Message(key, headers, rawPayload(), null);
   }
 
   /** Key by which messages are kept in order; empty if there is none. */
@@ -286,27 +309,31 @@ public final class Message {
     return headers;
   }
 
-  /** The payload, to be read only; not a copy. */
+  /**
+   * The payload, to be read only; not a copy. A delivered payload of 1 KiB or more may be part of
+   * an array of up to twice its size, which this message keeps in the heap.
+   */
   public ByteBuffer payload() {
-    return ByteBuffer.wrap(payload).asReadOnlyBuffer();
+    return (shared == null ? ByteBuffer.wrap(payload) : shared.view()).asReadOnlyBuffer();
   }
 
   /** A copy of the payload. */
   public byte[] bytes() {
-    return payload.clone();
+    return shared == null ? payload.clone() : shared.copy();
   }
 
   /**
    * Returns the payload without a copy, for clients that only accept arrays. As with {@link #wrap},
-   * the array must not be changed.
+   * the array must not be changed. A large delivered payload is copied at the first call; {@link
+   * #payload} never copies.
    */
   public byte[] unwrap() {
-    return payload;
+    return rawPayload();
   }
 
   /** The payload as UTF-8 text. */
   public String text() {
-    return new String(payload, StandardCharsets.UTF_8);
+    return shared == null ? new String(payload, StandardCharsets.UTF_8) : shared.text();
   }
 
   Optional<Stamp> producer() {
@@ -325,7 +352,11 @@ public final class Message {
 
   /** The payload itself. */
   byte[] rawPayload() {
-    return payload;
+    return shared == null ? payload : shared.array();
+  }
+
+  private int payloadBytes() {
+    return shared == null ? payload.length : shared.length();
   }
 
   @Override
@@ -333,14 +364,14 @@ public final class Message {
     return other instanceof Message that
         && key.equals(that.key)
         && headers.equals(that.headers)
-        && Arrays.equals(payload, that.payload)
+        && payload().equals(that.payload())
         && Objects.equals(producer, that.producer)
         && deliverAtMillis == that.deliverAtMillis;
   }
 
   @Override
   public int hashCode() {
-    return Objects.hash(key, headers, Arrays.hashCode(payload), producer);
+    return Objects.hash(key, headers, Arrays.hashCode(rawPayload()), producer);
   }
 
   @Override
@@ -350,7 +381,7 @@ public final class Message {
         + ", headers="
         + headers.size()
         + ", payload="
-        + payload.length
+        + payloadBytes()
         + " bytes"
         + (producer == null ? "" : ", " + producer)
         + "]";

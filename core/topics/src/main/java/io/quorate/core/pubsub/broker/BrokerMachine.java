@@ -228,6 +228,10 @@ public final class BrokerMachine {
         .toList();
   }
 
+  public void moveDurableMessages() {
+    turn.memory.moveDurable();
+  }
+
   public FrozenBrokerState freeze() {
     // If the previous snapshot was never written, its blocks still take room on the disk.
     unpin();

@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub.broker;
 
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.broker.protocol.ProducerSequence;
@@ -21,6 +22,9 @@ public interface BrokerMessageAccess extends Codec<Message> {
    * sequence and its delivery time.
    */
   Message asStored(Message message);
+
+  /** As {@link #read}, but a large payload shares the array of {@code in}, which never changes. */
+  Message readSharing(ByteReader in);
 
   /** The sequence that {@link Message#withProducer} has given to {@code message}. */
   Optional<ProducerSequence> producerOf(Message message);

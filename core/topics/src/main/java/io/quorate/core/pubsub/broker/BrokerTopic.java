@@ -346,6 +346,7 @@ final class BrokerTopic {
     Receipt receipt = new Receipt(index, partition.log.end(), false);
     partition.log.append(
         new PartitionEntry(receipt.sequence(), turn.nowMillis, message.asStored(), replyTo));
+    partition.log.lastArrivedAs(message);
     turn.agenda.update(partition);
     partition.announce();
     return receipt;

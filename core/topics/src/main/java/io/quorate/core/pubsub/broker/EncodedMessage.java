@@ -86,9 +86,9 @@ public final class EncodedMessage {
     return isSorted ? message : of(message.decode());
   }
 
-  /** Returns the message, with a copy of the payload. */
+  /** Returns the message. A large payload shares the array, and a small one is copied. */
   public Message decode() {
-    return MESSAGES.read(new ByteReader(array, from, length));
+    return MESSAGES.readSharing(new ByteReader(array, from, length));
   }
 
   /** The key; empty if the message has none. */
@@ -105,6 +105,11 @@ public final class EncodedMessage {
   public boolean isTombstone() {
     // An empty payload leaves its length, 0, as the last byte.
     return array[from + length - 1] == 0 && payloadBytes() == 0;
+  }
+
+  /** The number of last bytes that this message has in common with its {@link #asStored} form. */
+  int storedSuffixBytes() {
+    return producer == null ? length : payloadBytes();
   }
 
   private int payloadBytes() {

@@ -243,6 +243,12 @@ public final class EntryBlock {
     return new EncodedMessage(bytes, start, length, key(index), sizes[index], false, null);
   }
 
+  /** The offset behind the message of the last entry. */
+  int endOfLastMessage() {
+    boolean wantsReply = (flags[count - 1] & WANTS_REPLY) != 0;
+    return offsets[count] - (wantsReply ? entry(count - 1).ending().length : 1);
+  }
+
   PartitionEntry entry(int index) {
     return flags[index] == 0
         ? new PartitionEntry(sequences[index], timestamps[index], message(index), null)

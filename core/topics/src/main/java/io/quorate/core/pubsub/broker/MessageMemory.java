@@ -22,7 +22,8 @@ import java.util.function.LongSupplier;
  * that follow closely.
  *
  * <p>A replica applies commands on an event loop until its messages begin to move to files, and
- * then on a blocking executor. A move costs about two writes for each byte.
+ * then on a blocking executor. A move writes each byte a second time, except for the {@linkplain
+ * BrokerHistory.Excerpt excerpts} of the log.
  */
 final class MessageMemory {
   /** Smaller chunks are not worth writing to the disk. */
@@ -106,6 +107,21 @@ final class MessageMemory {
     }
   }
 
+  /** Looks in the files of the log for the last message of {@code chunk}. */
+  void findExcerpt(PartitionChunk chunk, EncodedMessage published) {
+    if (history.isPresent()) {
+      int length = published.storedSuffixBytes();
+      int from = published.from + published.length - length;
+      Optional<BrokerHistory.Excerpt> found =
+          history
+              .get()
+              .find(published.array, from, length, chunk.entries.endOfLastMessage() - length);
+      if (found.isPresent()) {
+        changed(true, chunk, chunk.add(found.get()));
+      }
+    }
+  }
+
   /** Reads a chunk whose entries are in a block of the history. */
   PartitionChunk readChunk(ByteReader in) {
     return PartitionChunk.read(
@@ -160,7 +176,12 @@ final class MessageMemory {
       return known;
     }
     EntryBlock read = EntryBlock.read(chunk.block.read(), chunk.to);
-    loaded.put(chunk, read);
+    keepLoaded(chunk, read);
+    return read;
+  }
+
+  private void keepLoaded(PartitionChunk chunk, EntryBlock entries) {
+    loaded.put(chunk, entries);
     loadedBytes += chunk.heapBytes;
     Iterator<PartitionChunk> oldest = loaded.keySet().iterator();
     long most = Math.max(MIN_LOADED_BYTES, limitBytes.getAsLong() / PARTS_LOADED);
@@ -168,7 +189,6 @@ final class MessageMemory {
       loadedBytes -= oldest.next().heapBytes;
       oldest.remove();
     }
-    return read;
   }
 
   private void unload(PartitionChunk chunk) {
@@ -206,6 +226,31 @@ final class MessageMemory {
     }
   }
 
+  /**
+   * Moves the full chunks that need no copy and would outlive the limit. They stay loaded for close
+   * subscribers.
+   */
+  void moveDurable() {
+    long limit = limitBytes.getAsLong();
+    for (Iterator<PartitionChunk> oldest = movable.iterator(); oldest.hasNext(); ) {
+      PartitionChunk chunk = oldest.next();
+      if (chunk.from == 0
+          && chunk.lifetimeBytes > limit
+          && chunk.isFull()
+          && !chunk.excerpts.isEmpty()
+          && chunk.excerpts.getLast().isDurable()) {
+        Optional<BrokerHistory.Block> block = write(chunk);
+        if (block.isEmpty()) {
+          return;
+        }
+        EntryBlock entries = chunk.entries;
+        oldest.remove();
+        leaveHeap(chunk, block.get(), limit);
+        keepLoaded(chunk, entries);
+      }
+    }
+  }
+
   private boolean isDue(PartitionChunk chunk, long limit) {
     long stayBytes = chunk.lifetimeBytes > limit ? limit / PARTS_TAIL : limit;
     return chunk.isFull() && storedBytes - chunk.begunAtBytes > stayBytes;
@@ -224,7 +269,10 @@ final class MessageMemory {
   }
 
   private Optional<BrokerHistory.Block> write(PartitionChunk chunk) {
-    EntryBlock entries = chunk.from == 0 ? chunk.entries : chunk.entries.copy(chunk.from, chunk.to);
+    if (chunk.from == 0) {
+      return history.get().write(chunk.entries.array(), chunk.entries.length(), chunk.excerpts);
+    }
+    EntryBlock entries = chunk.entries.copy(chunk.from, chunk.to);
     return history.get().write(entries.array(), entries.length());
   }
 

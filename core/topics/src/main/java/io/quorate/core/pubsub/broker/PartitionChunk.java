@@ -3,7 +3,9 @@ package io.quorate.core.pubsub.broker;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
+import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.List;
 
 /**
  * Consecutive entries of a partition, sorted by sequence: in the heap, or in a block of the {@link
@@ -20,6 +22,11 @@ final class PartitionChunk {
 
   /** Removed entries keep their place until they take a third of the chunk, and this many bytes. */
   private static final int MAX_GONE_BYTES = 512;
+
+  private static final int EXCERPT_BYTES = 40;
+
+  /** The bytes of {@link #entries} that the log writes to files, in their order. */
+  List<BrokerHistory.Excerpt> excerpts = List.of();
 
   /** Null while the entries are in {@link #block}. */
   EntryBlock entries;
@@ -206,9 +213,17 @@ final class PartitionChunk {
     long beforeBytes = heapBytes;
     entries.append(entry);
     to++;
-    heapBytes = EMPTY_BYTES + entries.heapBytes();
+    heapBytes = EMPTY_BYTES + entries.heapBytes() + (long) EXCERPT_BYTES * excerpts.size();
     messageBytes += entry.sizeBytes();
     return heapBytes - beforeBytes;
+  }
+
+  /** Adds an excerpt of the last entry; returns the growth of {@link #heapBytes}. */
+  long add(BrokerHistory.Excerpt excerpt) {
+    excerpts = excerpts.isEmpty() ? new ArrayList<>() : excerpts;
+    excerpts.add(excerpt);
+    heapBytes += EXCERPT_BYTES;
+    return EXCERPT_BYTES;
   }
 
   /**
@@ -288,6 +303,7 @@ final class PartitionChunk {
     to -= from;
     from = 0;
     entries = null;
+    excerpts = List.of();
     block = written;
   }
 }

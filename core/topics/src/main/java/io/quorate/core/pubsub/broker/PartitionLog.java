@@ -137,6 +137,13 @@ final class PartitionLog {
     }
   }
 
+  /** Notes the bytes from which the newest entry was made, since a file may have them already. */
+  void lastArrivedAs(EncodedMessage published) {
+    if (!compacted) {
+      memory.findExcerpt(last, published);
+    }
+  }
+
   /** Appends a restored chunk whose entries are in a block. */
   void append(PartitionChunk restored) {
     chunks.put(restored.firstSequence(), restored);

@@ -389,7 +389,7 @@ final class BusSubscription implements Subscription {
 
   /** Any thread: see {@link io.quorate.core.pubsub.Delivery#isDeletion}. */
   boolean isDeletion(String topic, Message message) {
-    return message.unwrap().length == 0 && renewals.isCompacted(topic);
+    return !message.payload().hasRemaining() && renewals.isCompacted(topic);
   }
 
   /** On the loop: whether a handler is running, and has not exceeded its time limit. */

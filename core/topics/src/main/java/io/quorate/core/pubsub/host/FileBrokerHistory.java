@@ -1,26 +1,31 @@
 package io.quorate.core.pubsub.host;
 
+import static io.quorate.core.lsm.BatchFiles.MAX_UNCHECKED_BYTES;
+import static io.quorate.core.lsm.BatchFiles.RESERVED_BYTES;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.lsm.BatchFile;
+import io.quorate.core.lsm.BatchFiles;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
-import io.quorate.core.storage.CorruptionException;
+import io.quorate.core.pubsub.host.BatchExcerptFinder.Located;
+import io.quorate.core.pubsub.host.BlockPlace.Share;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
-import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.zip.CRC32C;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,19 +36,17 @@ import org.slf4j.LoggerFactory;
  * <p>A file ends with its last block, and is deleted once no snapshot refers to it. Retention
  * usually empties the oldest file by itself. Only if the files take more than twice the size of
  * their blocks do the last blocks of nearly empty files move to the newest file.
+ *
+ * <p>Messages that the log has written to {@link BatchFiles} are not written again. The history
+ * adopts those files, and stores only a {@link BlockRecipe}. An adopted file also has bytes that no
+ * block uses, such as messages with a short retention and entries that were never committed. So
+ * blocks also move while such bytes exceed a quarter of all blocks, and two files.
  */
 public final class FileBrokerHistory implements BrokerHistory {
   private static final Logger log = LoggerFactory.getLogger(FileBrokerHistory.class);
-  private static final long MIN_FILE_BYTES = 16L << 20;
 
   /** Files grow beyond the minimum so that there are not many more. */
   private static final int MAX_FILES = 512;
-
-  /** Disk space reserved for the logs and snapshots of this node, which are essential. */
-  private static final long RESERVED_BYTES = 256L << 20;
-
-  /** While the disk has ample room, its free space is checked once for this many bytes. */
-  private static final long MAX_UNCHECKED_BYTES = 1L << 20;
 
   /** Less space than this is not worth a snapshot. */
   private static final long MIN_WASTED_BYTES = 1L << 20;
@@ -51,24 +54,30 @@ public final class FileBrokerHistory implements BrokerHistory {
   /** A snapshot that refers to the files is worth this fraction of their size. */
   private static final int WASTED_PART = 8;
 
-  private static final int SPARSE = 4;
-  private static final int MAX_NAME_BYTES = 64;
+  /** The unused bytes of complete files may be this fraction of the blocks, and two files. */
+  private static final int UNUSED_PART = 4;
 
   private final RunFolder folder;
   private final Storage storage;
 
+  /** Null unless the log has batch files. */
+  private BatchExcerptFinder finder;
+
   /** True if snapshots refer to the files. */
   private boolean referring;
 
-  private final Map<String, Segment> segments = new LinkedHashMap<>();
+  private final Map<String, MessageFile> files = new LinkedHashMap<>();
+
+  /** The blocks that use each of {@link #files}; a file without blocks has no entry. */
+  private final Map<MessageFile, Set<Stored>> blocks = new HashMap<>();
 
   /** The file for the next blocks; null if the next block begins one. */
-  private Segment newest;
+  private MessageFile newest;
 
   /** The size of all blocks. */
   private long usedBytes;
 
-  /** The size of all files in {@link #segments}. */
+  /** The size of all {@link #files}. */
   private long fileBytes;
 
   /** The size of all files that were dropped so far. */
@@ -100,8 +109,7 @@ public final class FileBrokerHistory implements BrokerHistory {
     this.storage = folder.storage();
     this.referring = referring;
     for (RunFile file : restored) {
-      segments.put(
-          file.name(), new Segment(file.name(), storage.openToRead(path(file.name())), file));
+      files.put(file.name(), MessageFile.restore(folder, file));
       fileBytes += file.bytes();
     }
   }
@@ -111,107 +119,96 @@ public final class FileBrokerHistory implements BrokerHistory {
     referring = true;
   }
 
-  private String path(String name) {
-    return folder.directory() + "/" + name;
-  }
-
-  /** One file. */
-  private static final class Segment {
-    final String name;
-    final StorageFile file;
-    final CRC32C crc = new CRC32C();
-    final Set<Stored> blocks = new LinkedHashSet<>();
-    long size;
-    long usedBytes;
-
-    /** Set when the file is complete. */
-    volatile RunFile sealed;
-
-    /** Used by the thread that writes snapshots. */
-    boolean durable;
-
-    /** Counts this object and the pinned blocks. */
-    final AtomicInteger users = new AtomicInteger(1);
-
-    Segment(String name, StorageFile file) {
-      this.name = name;
-      this.file = file;
-    }
-
-    Segment(String name, StorageFile file, RunFile restored) {
-      this(name, file);
-      this.size = restored.bytes();
-      this.sealed = restored;
-      this.durable = true;
-    }
-
-    boolean isSparse() {
-      return usedBytes < size / SPARSE;
-    }
-
-    byte[] read(long position, int length, int crc) {
-      byte[] bytes = new byte[length];
-      int read = file.read(position, ByteBuffer.wrap(bytes));
-      int found = crcOf(bytes, length);
-      if (read != length || found != crc) {
-        throw new CorruptionException(
-            file.path(),
-            position,
-            String.format(
-                Locale.ROOT,
-                "%d bytes with checksum %08x expected, %d with %08x found",
-                length,
-                crc,
-                read,
-                found));
-      }
-      return bytes;
-    }
+  /** Lets blocks refer to the messages in {@code batches}, which are in the same folder. */
+  public void referTo(BatchFiles batches) {
+    finder = new BatchExcerptFinder(batches);
   }
 
   /**
-   * {@code text file | varint position | varint length | int32 crc} is the reference to a block.
+   * Returns whether messages leave the heap, and the recent ones are large enough for batch files.
    */
-  private final class Stored implements Block {
-    private final int length;
-    private final int crc;
-    private Segment segment;
-    private long position;
+  public boolean wantsBatchFiles() {
+    return finder != null && hasFiles() && finder.hasLargeMessages();
+  }
 
-    Stored(int length, int crc) {
-      this.length = length;
-      this.crc = crc;
+  @Override
+  public Optional<Excerpt> find(byte[] array, int from, int length, int at) {
+    return finder == null ? Optional.empty() : finder.find(array, from, length, at);
+  }
+
+  private final class Stored implements Block {
+    private BlockPlace place;
+
+    Stored(BlockPlace place) {
+      enter(place);
+    }
+
+    private void enter(BlockPlace next) {
+      place = next;
+      for (Share share : place.shares()) {
+        blocks.computeIfAbsent(share.file(), _ -> new LinkedHashSet<>()).add(this);
+        share.file().usedBytes += share.bytes();
+        usedBytes += share.bytes();
+      }
+    }
+
+    /** Returns the files that the block has used. */
+    private List<MessageFile> leave() {
+      List<MessageFile> former = new ArrayList<>();
+      for (Share share : place.shares()) {
+        Set<Stored> others = blocks.get(share.file());
+        others.remove(this);
+        if (others.isEmpty()) {
+          blocks.remove(share.file());
+        }
+        share.file().usedBytes -= share.bytes();
+        usedBytes -= share.bytes();
+        former.add(share.file());
+      }
+      return former;
+    }
+
+    /** Moves the block, so that it needs {@code file} no more. */
+    private void moveOutOf(MessageFile file) {
+      boolean keepsSources = place.file() == file;
+      byte[] bytes = keepsSources ? place.extent().read(file.file) : place.read();
+      BlockPlace next = append(bytes, bytes.length, keepsSources ? place.sources() : List.of());
+      List<MessageFile> former = leave();
+      enter(next);
+      dropEmpty(former);
     }
 
     @Override
     public byte[] read() {
-      return segment.read(position, length, crc);
+      return place.read();
     }
 
     @Override
     public byte[] read(int offset, int partLength) {
+      if (!place.sources().isEmpty()) {
+        return Block.super.read(offset, partLength);
+      }
       byte[] part = new byte[partLength];
-      segment.file.read(position + offset, ByteBuffer.wrap(part));
+      place.file().file.read(place.extent().position() + offset, ByteBuffer.wrap(part));
       return part;
     }
 
     @Override
     public Pinned pin() {
-      Segment pinned = segment;
-      long at = position;
+      BlockPlace pinned = place;
       boolean refers = referring;
       AtomicBoolean closed = new AtomicBoolean();
-      pinned.users.incrementAndGet();
+      pinned.shares().forEach(share -> share.file().enter());
       return new Pinned() {
         @Override
         public byte[] read() {
-          return pinned.read(at, length, crc);
+          return pinned.read();
         }
 
         @Override
         public boolean refer(ByteWriter out) {
           if (refers) {
-            out.text(pinned.name).varint(at).varint(length).int32(crc);
+            pinned.write(out);
           }
           return refers;
         }
@@ -219,7 +216,7 @@ public final class FileBrokerHistory implements BrokerHistory {
         @Override
         public void close() {
           if (closed.compareAndSet(false, true)) {
-            leave(pinned);
+            pinned.shares().forEach(share -> share.file().leave());
           }
         }
       };
@@ -227,59 +224,29 @@ public final class FileBrokerHistory implements BrokerHistory {
 
     @Override
     public void release() {
-      Segment former = segment;
-      former.blocks.remove(this);
-      former.usedBytes -= length;
-      usedBytes -= length;
-      if (former == newest) {
-        return;
-      }
-      if (former.blocks.isEmpty()) {
-        drop(former);
-      }
-      if (former.isSparse() && fileBytes > 2 * usedBytes) {
-        // One file at a time, since the commands of all topics wait for the move.
-        segments.values().stream()
-            .filter(each -> each != newest && each.isSparse())
-            .min(Comparator.comparingLong(each -> each.usedBytes))
-            .filter(each -> each.usedBytes < storage.usableBytes() - RESERVED_BYTES)
-            .ifPresent(FileBrokerHistory.this::moveAll);
+      List<MessageFile> former = leave();
+      dropEmpty(former);
+      // One file at a time, since the commands of all topics wait for the move.
+      if (former.stream().noneMatch(file -> file.isComplete() && file.isSparse())
+          || !emptyIfSparse(MessageFile::isComplete)) {
+        emptyIfWasteful();
       }
     }
   }
 
   @Override
   public Block open(ByteReader reference) {
-    String name = reference.text(MAX_NAME_BYTES, "file");
-    Segment segment = segments.get(name);
-    long position = reference.varint();
-    long length = reference.varint();
-    if (segment == null || position + length > segment.size) {
-      throw reference.malformed(
-          "messages at " + position + " to " + (position + length) + " of " + name);
-    }
-    Stored block = new Stored((int) length, reference.int32());
-    put(block, segment, position);
-    return block;
-  }
-
-  private void put(Stored block, Segment segment, long position) {
-    block.segment = segment;
-    block.position = position;
-    segment.usedBytes += block.length;
-    usedBytes += block.length;
-    segment.blocks.add(block);
-  }
-
-  private static int crcOf(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, length);
-    return (int) crc.getValue();
+    return new Stored(BlockPlace.decode(reference, files));
   }
 
   @Override
   public Optional<Block> write(byte[] bytes, int length) {
-    Stored block = new Stored(length, crcOf(bytes, length));
+    return write(bytes, length, List.of());
+  }
+
+  @Override
+  public Optional<Block> write(byte[] bytes, int length, List<Excerpt> excerpts) {
+    Stored block;
     try {
       uncheckedBytes += length;
       if (uncheckedBytes > MAX_UNCHECKED_BYTES || spareBytes < RESERVED_BYTES) {
@@ -289,14 +256,52 @@ public final class FileBrokerHistory implements BrokerHistory {
       if (spareBytes < 0) {
         return noRoom("less than " + RESERVED_BYTES + " bytes are left for the log", null);
       }
-      append(block, bytes);
+      Located located = BatchExcerptFinder.locate(excerpts);
+      List<Share> sources = adopt(located, length);
+      if (sources.isEmpty()) {
+        block = new Stored(append(bytes, length, List.of()));
+      } else {
+        byte[] recipe = BlockRecipe.encode(bytes, length, located.parts());
+        block = new Stored(append(recipe, recipe.length, sources));
+      }
       // Free space changes with each snapshot, so a disk near the reserve is reported only once.
       reported &= spareBytes < RESERVED_BYTES / 2;
     } catch (StorageException e) {
       return noRoom(e.getMessage(), e);
     }
     failing = false;
+    emptyIfWasteful();
     return Optional.of(block);
+  }
+
+  /** Returns the files that have the excerpts of a block; none if the block must be copied. */
+  private List<Share> adopt(Located located, int length) {
+    if (BlockRecipe.areScattered(located.parts(), length)) {
+      return List.of();
+    }
+    List<Share> sources = new ArrayList<>();
+    for (BatchFile batches : located.files()) {
+      Optional<MessageFile> file = adopt(batches);
+      if (file.isEmpty()) {
+        return List.of();
+      }
+      fileBytes += file.get().measure();
+      sources.add(new Share(file.get(), located.bytesIn(sources.size())));
+    }
+    return List.copyOf(sources);
+  }
+
+  /** Returns the open file; empty if the log has released it, so that it may be gone. */
+  private Optional<MessageFile> adopt(BatchFile batches) {
+    String name = batches.name();
+    if (!files.containsKey(name) && folder.holdIfHeld(name)) {
+      try {
+        files.put(name, MessageFile.adopt(folder, batches));
+      } finally {
+        folder.release(name);
+      }
+    }
+    return Optional.ofNullable(files.get(name));
   }
 
   private Optional<Block> noRoom(String why, StorageException cause) {
@@ -313,73 +318,54 @@ public final class FileBrokerHistory implements BrokerHistory {
     return Optional.empty();
   }
 
-  private void append(Stored block, byte[] bytes) {
-    if (newest == null || newest.size >= Math.max(MIN_FILE_BYTES, usedBytes / MAX_FILES)) {
-      if (!storage.exists(folder.directory())) {
-        // Syncs directories, for which the commands of all topics would wait at each new file.
-        storage.createDirectories(folder.directory());
-      }
-      String name = folder.newFile();
-      Segment next = new Segment(name, storage.create(path(name)));
+  private long fullFileBytes() {
+    return Math.max(BatchFiles.MIN_FILE_BYTES, usedBytes / MAX_FILES);
+  }
+
+  private BlockPlace append(byte[] bytes, int length, List<Share> sources) {
+    if (newest == null || newest.size >= fullFileBytes()) {
+      MessageFile next = MessageFile.create(folder);
       complete();
       newest = next;
-      segments.put(name, next);
+      files.put(next.name, next);
     }
-    newest.file.write(newest.size, ByteBuffer.wrap(bytes, 0, block.length));
-    newest.crc.update(bytes, 0, block.length);
-    put(block, newest, newest.size);
-    newest.size += block.length;
-    fileBytes += block.length;
+    BlockPlace place = new BlockPlace(newest, newest.append(bytes, length), sources);
+    fileBytes += length;
+    return place;
   }
 
   /** Writes no more to the newest file. */
   private void complete() {
-    Segment last = newest;
+    MessageFile last = newest;
     newest = null;
     if (last != null) {
-      last.sealed = new RunFile(last.name, last.size, (int) last.crc.getValue());
-      if (last.blocks.isEmpty()) {
-        drop(last);
-      }
+      last.complete();
+      dropEmpty(List.of(last));
     }
   }
 
   /** The files of one moment, which are kept until a later snapshot is durable. */
   public final class Sealed {
-    private final List<Segment> segmentsThen = List.copyOf(segments.values());
-    private final long snapshot =
-        folder.beginSnapshot(segmentsThen.stream().map(segment -> segment.name).toList());
-
+    private final List<MessageFile> filesThen = List.copyOf(files.values());
+    private final long snapshot = folder.beginSnapshot(files.keySet());
     private final long droppedThen = droppedBytes;
 
     private Sealed() {}
 
+    /** Describes the files; after {@link #force} if some were adopted from the log. */
     public List<RunFile> files() {
-      return segmentsThen.stream().map(segment -> segment.sealed).toList();
+      return filesThen.stream().map(MessageFile::describe).toList();
+    }
+
+    /** Returns whether some files are batch files, of this log or of another replica's. */
+    public boolean hasBatchFiles() {
+      return filesThen.stream().anyMatch(file -> file.name.startsWith(RunFile.BATCH_PREFIX));
     }
 
     /** Makes the files durable. Blocks; called by the thread that writes snapshots. */
     public void force() {
-      for (Segment each : segmentsThen) {
-        if (!each.durable) {
-          try (StorageFile file = storage.open(path(each.name))) {
-            // A failed write may have left something.
-            file.truncate(each.sealed.bytes());
-            force(file);
-          }
-          each.durable = true;
-        }
-      }
+      filesThen.forEach(file -> file.force(failure -> failedSync = failure));
       storage.syncDirectory(folder.directory());
-    }
-
-    private void force(StorageFile file) {
-      try {
-        file.force(true);
-      } catch (StorageException e) {
-        failedSync = e;
-        throw e;
-      }
     }
 
     /** Called once the snapshot is durable, so that files of earlier ones can be deleted. */
@@ -391,14 +377,23 @@ public final class FileBrokerHistory implements BrokerHistory {
 
   /** Completes all files for a snapshot of the present state. */
   public Sealed seal() {
+    files.values().forEach(file -> fileBytes += file.measure());
+    // An adopted file may be sparse from the start, so that no release would ever empty it.
+    boolean moved = true;
+    while (moved) {
+      moved = emptyIfSparse(file -> file != newest);
+    }
     complete();
     // A restored file has no blocks if the snapshot contained copies of them.
     empty().forEach(this::drop);
+    if (finder != null) {
+      finder.files.growTo(fullFileBytes());
+    }
     return new Sealed();
   }
 
-  private List<Segment> empty() {
-    return segments.values().stream().filter(segment -> segment.blocks.isEmpty()).toList();
+  private List<MessageFile> empty() {
+    return files.values().stream().filter(file -> !blocks.containsKey(file)).toList();
   }
 
   /** Returns whether a snapshot would free enough space to be worth its cost. */
@@ -409,7 +404,7 @@ public final class FileBrokerHistory implements BrokerHistory {
 
   /** Returns whether there is a file with blocks, or for the next ones. */
   public boolean hasFiles() {
-    return !segments.isEmpty();
+    return !files.isEmpty();
   }
 
   /**
@@ -432,41 +427,63 @@ public final class FileBrokerHistory implements BrokerHistory {
     return failing;
   }
 
-  /** Moves the few remaining blocks in {@code sparse} to the newest file. */
-  private void moveAll(Segment sparse) {
-    for (Stored each : List.copyOf(sparse.blocks)) {
-      try {
-        append(each, each.read());
-      } catch (StorageException e) {
-        // The block stays in its file; the next release tries again.
-        log.debug("message block not moved file={}", sparse.name, e);
-        return;
-      }
-      sparse.blocks.remove(each);
-      sparse.usedBytes -= each.length;
-      usedBytes -= each.length;
+  /** Empties a nearly empty file if the files take more than twice the size of their blocks. */
+  private boolean emptyIfSparse(Predicate<MessageFile> eligible) {
+    return fileBytes > 2 * usedBytes && emptyOne(each -> each.isSparse() && eligible.test(each));
+  }
+
+  /**
+   * Empties a file if there are too many unused bytes. Chunks in the heap may use the newer ones.
+   */
+  private void emptyIfWasteful() {
+    long toleratedBytes = usedBytes / UNUSED_PART + 2 * fullFileBytes();
+    if (fileBytes - usedBytes > toleratedBytes
+        && files.values().stream().mapToLong(MessageFile::wastedBytes).sum() > toleratedBytes) {
+      emptyOne(each -> each.wastedBytes() > each.usedBytes / UNUSED_PART);
+    }
+  }
+
+  /** Moves the blocks of the least used {@code eligible} file; returns whether it was dropped. */
+  private boolean emptyOne(Predicate<MessageFile> eligible) {
+    return files.values().stream()
+        .filter(eligible)
+        .min(Comparator.comparingLong(each -> each.usedBytes))
+        .filter(each -> each.usedBytes < storage.usableBytes() - RESERVED_BYTES)
+        .map(this::moveAll)
+        .orElse(false);
+  }
+
+  private boolean moveAll(MessageFile sparse) {
+    try {
+      List.copyOf(blocks.getOrDefault(sparse, Set.of())).forEach(each -> each.moveOutOf(sparse));
+    } catch (StorageException e) {
+      // The block stays in its file; the next release tries again.
+      log.debug("message block not moved file={}", sparse.name, e);
+      return false;
     }
     drop(sparse);
+    return true;
   }
 
-  private void drop(Segment segment) {
-    segments.remove(segment.name);
-    fileBytes -= segment.size;
-    droppedBytes += segment.size;
-    leave(segment);
+  private void dropEmpty(List<MessageFile> some) {
+    for (MessageFile file : some) {
+      if (file != newest && !blocks.containsKey(file)) {
+        drop(file);
+      }
+    }
   }
 
-  /** Any thread: the last user closes the file, which is then unused. */
-  private void leave(Segment segment) {
-    if (segment.users.decrementAndGet() == 0) {
-      segment.file.close();
-      folder.unused(segment.sealed);
+  private void drop(MessageFile file) {
+    if (files.remove(file.name, file)) {
+      fileBytes -= file.size;
+      droppedBytes += file.size;
+      file.leave();
     }
   }
 
   @Override
   public void close() {
     complete();
-    List.copyOf(segments.values()).forEach(this::drop);
+    List.copyOf(files.values()).forEach(this::drop);
   }
 }

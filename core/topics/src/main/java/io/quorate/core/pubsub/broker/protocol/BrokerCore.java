@@ -268,6 +268,14 @@ public final class BrokerCore {
   }
 
   /**
+   * Moves the messages that the log has in files to the history, so that the next snapshot need not
+   * copy them. May wait for the history.
+   */
+  public void moveDurableMessages() {
+    machine.moveDurableMessages();
+  }
+
+  /**
    * Captures the state. Copies no message: costs O(chunks of 256 messages) and the state of
    * sessions, groups and producers. The capture may be written by another thread while steps go on.
    */

@@ -3,6 +3,7 @@ package io.quorate.core.pubsub.broker.protocol;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -15,6 +16,31 @@ import java.util.Optional;
 public interface BrokerHistory extends AutoCloseable {
   /** Stores the first {@code length} bytes; empty if there is no room. */
   Optional<Block> write(byte[] bytes, int length);
+
+  /** As {@link #write(byte[], int)}, but need not copy the durable {@code excerpts}. */
+  default Optional<Block> write(byte[] bytes, int length, List<Excerpt> excerpts) {
+    return write(bytes, length);
+  }
+
+  /**
+   * Looks for the bytes of a published message in the files of the log.
+   *
+   * @param array the array in which the command has arrived
+   * @param at the offset of the same bytes in their block
+   */
+  default Optional<Excerpt> find(byte[] array, int from, int length, int at) {
+    return Optional.empty();
+  }
+
+  /**
+   * Bytes of a block that the log writes to a file.
+   *
+   * @hidden
+   */
+  interface Excerpt {
+    /** Returns whether the log has written them. */
+    boolean isDurable();
+  }
 
   /**
    * Opens a block to which a restored snapshot refers.
