@@ -422,9 +422,14 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * Founds a Raft group if it is new, and changes its members with the membership. Open the group
    * without members on {@link #raft}, on every node. This node is {@linkplain #ready ready} once
    * its state machine has answered a linearizable read.
+   *
+   * <p>A node joins the group before it joins any quorum store or other adopted component, and
+   * leaves the group after them. Such a component may therefore keep its placement in the group.
    */
   public void follow(RaftNode<?, ?, ?> group) {
     follow(Objects.requireNonNull(group, "group"), () -> GroupBootstrap.firstRead(group));
+    // The group is registered only once it has begun, and so later than the stores that use it.
+    nodes().prioritize(group.group());
   }
 
   private void follow(RaftNode<?, ?, ?> group, Supplier<CompletableFuture<Void>> answers) {

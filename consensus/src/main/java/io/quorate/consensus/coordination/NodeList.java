@@ -189,6 +189,17 @@ public final class NodeList implements AutoCloseable {
     driver.ifPresent(own -> own.listComponents().add(name, component));
   }
 
+  /**
+   * Treats the component called {@code name} as registered before all components without this
+   * priority, because they may need it on a node that joins or leaves. It may be registered later.
+   *
+   * @since 0.5.0
+   */
+  public void prioritize(String name) {
+    Objects.requireNonNull(name, "name");
+    driver.ifPresent(own -> own.listComponents().prioritize(name));
+  }
+
   /** Stops changing the component called {@code name} on this process. */
   public void unfollow(String name) {
     if (!name.isEmpty()) {

@@ -7,7 +7,9 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
@@ -20,6 +22,9 @@ final class NodeListComponents implements RemoteComponentService.Local {
   /** In the order of their registration. Guarded by this. */
   private final Map<String, NodeList.Component> components = new LinkedHashMap<>();
 
+  /** The names that precede all others, once they are registered. Guarded by this. */
+  private final Set<String> prioritized = new HashSet<>(List.of(NodeListReconciler.OWN));
+
   NodeListComponents(ConsistentStore<String, NodeListVersion> store) {
     this.store = store;
   }
@@ -28,13 +33,21 @@ final class NodeListComponents implements RemoteComponentService.Local {
     components.put(name, component);
   }
 
-  synchronized void remove(String name) {
-    components.remove(name);
+  synchronized void prioritize(String name) {
+    prioritized.add(name);
   }
 
-  /** A copy, in the order of registration. */
+  synchronized void remove(String name) {
+    components.remove(name);
+    prioritized.remove(name);
+  }
+
+  /** A copy with the prioritized components first, and otherwise in the order of registration. */
   synchronized Map<String, NodeList.Component> all() {
-    return new LinkedHashMap<>(components);
+    Map<String, NodeList.Component> ordered = new LinkedHashMap<>(components);
+    ordered.keySet().retainAll(prioritized);
+    ordered.putAll(components);
+    return ordered;
   }
 
   @Override
