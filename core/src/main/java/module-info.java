@@ -14,7 +14,8 @@ module io.quorate.core {
   exports io.quorate.core.admin;
   exports io.quorate.core.admin.checks to
       io.quorate.consensus,
-      io.quorate.replication;
+      io.quorate.replication,
+      io.quorate.training;
   exports io.quorate.core.admin.keys to
       io.quorate.consensus,
       io.quorate.replication;

@@ -347,6 +347,31 @@ class ClusterTrainingTest {
 
   @Test
   @Tag("slow")
+  void the_rows_of_a_finished_job_survive_two_new_disks_if_can_stop_agrees() {
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withTables(cluster, true))) {
+      reportOf(fleet, Node::job);
+      fleet.run(2);
+      float[] expected = rowsOn(fleet, "a");
+      for (String name : List.of("a", "b")) {
+        fleet.ready();
+        for (int seconds = 0; probe(fleet, name, "/can-stop") != 200; seconds++) {
+          assertThat(seconds).as("seconds until %s can stop", name).isLessThan(120);
+          fleet.run(1);
+        }
+        fleet.node(name).wipe();
+        fleet.node(name).restart();
+      }
+      fleet.ready();
+
+      // Discards the copies that are only in memory.
+      fleet.restartAll();
+      fleet.await(fleet.on("c").job.model());
+      assertThat(rowsOn(fleet, "c")).containsExactly(expected);
+    }
+  }
+
+  @Test
+  @Tag("slow")
   void lookups_and_exports_outlive_each_leader_of_a_finished_job() {
     try (var fleet = new Fleet<>(5, "a b c", cluster -> withTables(cluster, true))) {
       reportOf(fleet, Node::job);

@@ -34,6 +34,10 @@ import java.util.function.Supplier;
  * and only serves the rows. A node that reads no rows and has closed the checkpoint store does not
  * report an outage of the tables in {@code /health}.
  *
+ * <p>Before {@code can-stop} agrees, the node passes on the rows of checkpoints that no other node
+ * has, as after the replacement of another disk. It does not if the options have one copy, or if no
+ * other node with the tables answers within five seconds.
+ *
  * <p>A job is refused if it omits a table that has rows, or changes a table's width or optimizer,
  * or the number of slots. Imports and exports continue when nodes fail, join or leave.
  */

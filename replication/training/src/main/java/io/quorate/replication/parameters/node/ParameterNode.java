@@ -134,7 +134,8 @@ public final class ParameterNode {
                     plans,
                     options.directory(),
                     options.memoryBytes()));
-    this.operations = new TableOperations(environment, job.name, events, loop, plans, host);
+    this.operations =
+        new TableOperations(environment, job.name, events, loop, plans, host, options.copies());
     this.agreed =
         Optional.of(leader)
             .filter(AgreedTableLeader.class::isInstance)

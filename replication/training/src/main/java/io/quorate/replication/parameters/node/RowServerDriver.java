@@ -14,6 +14,7 @@ import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.RowServerStatus;
 import io.quorate.replication.parameters.core.SlotAssignmentPlan;
+import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.parameters.rows.SlotCopySource;
 import java.io.ByteArrayOutputStream;
@@ -317,6 +318,11 @@ final class RowServerDriver implements ParameterMessenger.Role {
   /** Returns whether a leader has placed rows lately. */
   boolean isLed() {
     return loop.nowNanos() - plannedNanos < IDLE_NANOS && plan.placement().length > 0;
+  }
+
+  /** Returns whether other nodes may still be writing their parts of {@code snapshot}. */
+  boolean isUnpublished(SnapshotId snapshot) {
+    return isLed() && snapshot.compareTo(plan.published()) > 0;
   }
 
   /** Returns whether all slots have their copies, or no leader places any. */

@@ -29,11 +29,13 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
  * Copies the snapshots of a node that leaves to the nodes that stay, so that every checkpoint keeps
- * its rows. Needs no leader. Each slot goes to one node that lacks it. Owned by the event loop.
+ * its rows. Needs no leader. Each slot goes to one node that lacks it. A node that only stops
+ * copies just the slots that no other node has. Owned by the event loop.
  *
  * <pre>
  * 1 byte    version, 1
@@ -52,6 +54,9 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
   private static final int MAX_FILES = 1 << 20;
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
+  /** Lets {@code can-stop} answer within its ten seconds while a node is frozen. */
+  private static final Duration SURVEY_TIMEOUT = Duration.ofSeconds(5);
+
   /** The receiver reads and writes its whole part of the snapshot. */
   private static final Duration MERGE_TIMEOUT = Duration.ofHours(1);
 
@@ -63,6 +68,11 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
   private final RowServerDriver driver;
   private final Executor disk;
   private final PeerChannel channel;
+
+  /**
+   * The newest round. Rounds must not overlap, since a receiver has one set of files per sender.
+   */
+  private CompletableFuture<Void> lastRound = DONE;
 
   SnapshotHandoff(
       Environment environment, String job, EventLoop loop, Scope scope, RowServerDriver driver) {
@@ -76,6 +86,26 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
 
   /** Fails if some rows of a snapshot are on none of {@code nodes} afterwards. */
   CompletableFuture<Void> give(List<NodeId> nodes) {
+    return enqueue(giving -> giving.run(nodes));
+  }
+
+  /**
+   * Copies the slots of checkpoints that none of {@code others} has. Copies nothing if none of them
+   * answers, since this node may be the only one with tables.
+   */
+  CompletableFuture<Void> shareSoleCopies(List<NodeId> others) {
+    List<NodeId> answering = new ArrayList<>(others);
+    return enqueue(
+        giving -> driver.isUnpublished(giving.snapshot) ? DONE : giving.share(answering));
+  }
+
+  private CompletableFuture<Void> enqueue(Function<Giving, CompletableFuture<Void>> step) {
+    lastRound =
+        lastRound.exceptionally(seenByItsCaller -> null).thenCompose(_ -> forEachSnapshot(step));
+    return lastRound;
+  }
+
+  private CompletableFuture<Void> forEachSnapshot(Function<Giving, CompletableFuture<Void>> step) {
     return driver
         .with(RowServer::filesOfSnapshots)
         .thenCompose(snapshots -> {
@@ -84,7 +114,7 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
             all =
                 all.thenCompose(earlier -> driver.with(rows -> rows.slotsOf(snapshot)))
                     .thenCompose(
-                        own -> new Giving(snapshot, snapshots.get(snapshot), own).run(nodes));
+                        own -> step.apply(new Giving(snapshot, snapshots.get(snapshot), own)));
           }
           return all;
         });
@@ -108,15 +138,29 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
     }
 
     CompletableFuture<Void> run(List<NodeId> nodes) {
-      return FutureCombinators.each(
-              nodes,
-              node ->
-                  noting(
-                      node,
-                      ask(node, question(SLOTS), TIMEOUT)
-                          .thenAccept(slots -> held.put(node, BitSet.valueOf(slots)))))
+      return survey(nodes, TIMEOUT)
           .thenCompose(asked -> giveToEmptiest())
           .thenRun(this::requireHeld);
+    }
+
+    /** Removes the silent nodes from {@code nodes}, so that they delay no further snapshot. */
+    CompletableFuture<Void> share(List<NodeId> nodes) {
+      return survey(nodes, SURVEY_TIMEOUT)
+          .thenCompose(asked -> {
+            nodes.retainAll(held.keySet());
+            held.values().forEach(left::andNot);
+            return nodes.isEmpty() ? DONE : giveToEmptiest().thenRun(this::requireHeld);
+          });
+    }
+
+    private CompletableFuture<Void> survey(List<NodeId> nodes, Duration timeout) {
+      return FutureCombinators.each(
+          nodes,
+          node ->
+              noting(
+                  node,
+                  ask(node, question(SLOTS), timeout)
+                      .thenAccept(slots -> held.put(node, BitSet.valueOf(slots)))));
     }
 
     private CompletableFuture<Void> giveToEmptiest() {

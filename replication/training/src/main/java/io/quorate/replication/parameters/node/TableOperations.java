@@ -8,6 +8,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.admin.checks.WriteHandoff;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
@@ -31,7 +32,7 @@ import java.util.function.Supplier;
  * Exposes the tables of a job to operators and to the cluster. The methods of the interfaces may be
  * called by any thread; the state belongs to the event loop.
  */
-final class TableOperations implements Operable {
+final class TableOperations implements Operable, WriteHandoff {
   private static final StepRetryRule POLLING = StepRetryRule.pausing(100_000_000L, 100_000_000L);
   private static final long TIMEOUT_NANOS = 600_000_000_000L;
 
@@ -42,6 +43,9 @@ final class TableOperations implements Operable {
   private final Optional<SnapshotHandoff> snapshots;
   private final Optional<TableRecovery> recovery;
   private final DecommissionProtocol decommission;
+
+  /** The copies of each row that the application has chosen. */
+  private final int copies;
 
   /** The list of the cluster; empty for tables that were opened without one. */
   private volatile List<NodeId> listed = List.of();
@@ -57,7 +61,9 @@ final class TableOperations implements Operable {
       EventLoop loop,
       Scope scope,
       PlanLookup plans,
-      Optional<RowServerDriver> host) {
+      Optional<RowServerDriver> host,
+      int copies) {
+    this.copies = copies;
     this.self = environment.self();
     this.scope = scope;
     this.plans = plans;
@@ -158,6 +164,18 @@ final class TableOperations implements Operable {
             "no other node has taken the rows",
             POLLING.within(TIMEOUT_NANOS))
         .thenCompose(moved -> snapshots.orElseThrow().give(nodes));
+  }
+
+  /** With one copy of each row, a running job would write sole copies faster than they move. */
+  @Override
+  public CompletableFuture<?> handOffWrites() {
+    if (snapshots.isEmpty() || copies == 1) {
+      return CompletableFuture.allOf();
+    }
+    return scope.call(() -> {
+      List<NodeId> others = members().stream().filter(node -> !node.equals(self)).toList();
+      return snapshots.orElseThrow().shareSoleCopies(others);
+    });
   }
 
   void close() {
