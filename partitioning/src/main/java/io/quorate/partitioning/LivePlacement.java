@@ -12,8 +12,8 @@ import java.util.function.Function;
  *
  * <p>Nodes that pass their placements on to each other, and {@link #offer} what they are sent, end
  * with the same placement, even after concurrent changes. Of two changes that were made at once on
- * different nodes one wins; the node that made the other one finds it missing and makes it again,
- * which {@link #replaceMembers} does by itself. To lose none, let one node make all changes, or
+ * different nodes one wins; the other is lost unless its node makes it again, as the next call of
+ * {@link #replaceMembers} with the same list does. To lose none, let one node make all changes, or
  * agree on them by consensus.
  */
 public final class LivePlacement<N> {

@@ -64,8 +64,9 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * Returns at once; calls wait within their time-out until the store is formed.
    *
    * <p>Each key has three replicas, in distinct zones as far as possible, and the keys move with
-   * the membership. A new store serves once all listed nodes have opened it. If the directory
-   * cannot be used, {@link #ended} fails.
+   * the membership. A new store serves once all listed nodes have opened it, apart from
+   * unreachable nodes if each key has enough replicas without them. If the directory cannot be
+   * used, {@link #ended} fails.
    *
    * @param name 1 to 40 of the characters {@code a-z A-Z 0-9 . _ -}; the same on all nodes
    * @param keys must give every key at least one byte
