@@ -10,11 +10,11 @@ import io.quorate.core.future.FailureInspector;
 final class CallFailureText {
   private static final int MAX_LENGTH = 500;
 
-  /** An answer that the application's check has rejected. */
+  /** An answer that the application's check, or the default one, has rejected. */
   static final class RejectedAnswerException extends IllegalStateException {
     private static final long serialVersionUID = 1;
 
-    /** {@code thrown} is null if the check has returned false. */
+    /** {@code thrown} is null unless the check has thrown. */
     RejectedAnswerException(String message, Throwable thrown) {
       super(message, thrown);
     }

@@ -8,6 +8,7 @@ final class LoadedVersion {
 
   final ModelVersionMetrics meters;
   final BatchTimeTracker times;
+  final NanAnswerMonitor nans = new NanAnswerMonitor();
 
   /** False after a rollback. */
   volatile boolean isOffered;

@@ -74,6 +74,11 @@ import java.util.function.UnaryOperator;
  * failing model. Every member holds the files of the versions in use, at up to twice their size. In
  * a simulation, a loader must read its files with {@link ModelFiles#open}.
  *
+ * <p>Without a check of answers, a replica rejects those of a version that has given it nothing but
+ * NaN and infinities, from the 21st such answer since the version was loaded. Any other answer ends
+ * that for good, and inputs with NaN do not count. This covers floats, doubles, their arrays and
+ * tensors, and collections and maps of these, but not your own types.
+ *
  * <p>A rollback for outcomes needs at least 50 of them from a few dozen users, and a loss of over 1
  * % of the stable mean. At a rate of 85 %, 6,000 outcomes of each version detect a loss of five
  * points in at least nine of ten releases. At most 1 % of simulated releases of equal versions are
@@ -199,14 +204,14 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   /** As {@link #open(Cluster, Loader)}, with {@code options}. */
   public static <I, O> ModelRegistry<I, O> open(
       Cluster cluster, Loader<I, O> loader, RegistryOptions options) {
-    return open(cluster, loader, options, answer -> true);
+    return open(cluster, loader, options, PredictionRouter.NO_CHECK);
   }
 
   /**
    * As {@link #open(Cluster, Loader, RegistryOptions)}, with a check of each answer.
    *
    * @param check rejects wrong answers, such as NaN. A rejected answer is a failure of its version,
-   *     and reaches no caller
+   *     and reaches no caller. Replaces the default check for a version that answers only NaN
    */
   public static <I, O> ModelRegistry<I, O> open(
       Cluster cluster, Loader<I, O> loader, RegistryOptions options, Predicate<? super O> check) {
@@ -262,7 +267,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    * @since 0.2.0
    */
   public static <I, O> ModelRegistry<I, O> remote(ReplicaOptions replica, Loader<I, O> loader) {
-    return remote(replica, loader, RegistryOptions.defaults(), answer -> true);
+    return remote(replica, loader, RegistryOptions.defaults(), PredictionRouter.NO_CHECK);
   }
 
   /**

@@ -11,6 +11,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The NaNs and infinities in each output of an answer. Counts are compared instead of positions,
@@ -19,6 +21,8 @@ import java.util.TreeMap;
  * @param outputs by the name of each output
  */
 record NonFiniteCount(Map<String, Count> outputs) {
+  private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
+
   static final NonFiniteCount NONE = new NonFiniteCount(Map.of());
 
   /** Bounds the search in collections that contain themselves. */
@@ -152,6 +156,16 @@ record NonFiniteCount(Map<String, Count> outputs) {
     return new NonFiniteCount(outputs);
   }
 
+  /** As {@link #of}, but finds nothing in a value that cannot be read. */
+  static NonFiniteCount orNone(Object value) {
+    try {
+      return of(value);
+    } catch (Throwable e) { // The call must complete, whatever the code of a value throws.
+      log.debug("value not searched for NaN, since a part of it cannot be read", e);
+      return NONE;
+    }
+  }
+
   /**
    * Counts each field over all items of the collections in {@code value}. Items may come from a
    * catalog with NaN as a marker, so the caller lets one finite value stand for a whole field.
@@ -167,7 +181,7 @@ record NonFiniteCount(Map<String, Count> outputs) {
     }
   }
 
-  private boolean hasFinite() {
+  boolean hasFinite() {
     return outputs.values().stream().anyMatch(count -> count.finite > 0);
   }
 

@@ -16,6 +16,9 @@ import java.util.function.Predicate;
  * answer. Thread-safe.
  */
 final class PredictionRouter<I, O> {
+  /** Stands for an absent check, whose place each version's {@link NanAnswerMonitor} takes. */
+  static final Predicate<Object> NO_CHECK = _ -> true;
+
   private static final long REPLAY_NANOS = 60_000_000_000L;
 
   private final ModelServer<I, O> server;
@@ -145,7 +148,13 @@ final class PredictionRouter<I, O> {
       }
     });
     request
-        .thenApply(value -> checked(call, version, value))
+        .thenApply(value -> {
+          // Copies may repeat one input, and so are no sample of the version's answers.
+          if (NO_CHECK.equals(check) && !isCopy) {
+            requireNumbers(call, version, value);
+          }
+          return checked(call, version, value);
+        })
         .whenComplete((value, failure) -> {
           if (failure == null) {
             attempt.complete(value);
@@ -154,6 +163,19 @@ final class PredictionRouter<I, O> {
           }
         });
     return attempt;
+  }
+
+  private void requireNumbers(Call call, String version, O value) {
+    if (call.route.loaded().get(version).nans.rejects(call.input, value)) {
+      throw new CallFailureText.RejectedAnswerException(
+          "each answer of version "
+              + version
+              + " of "
+              + call.route.status().name()
+              + " has NaN and no finite number; release another version, or pass the registry a"
+              + " check that allows NaN",
+          null);
+    }
   }
 
   private ModelRegistry.Answer<O> checked(Call call, String version, O value) {

@@ -9,8 +9,6 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * One call during a trial. If the user has the version on trial and that version fails or is late,
@@ -18,8 +16,6 @@ import org.slf4j.LoggerFactory;
  * stable version's numbers. If the call is a pair, both versions compute it at once. Thread-safe.
  */
 final class TrialCall<T> {
-  private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
-
   /** Once the caller has its answer, the rest of a pair gets this time, or ten times the call's. */
   private static final long GRACE_NANOS = 1_000_000_000L;
 
@@ -70,20 +66,12 @@ final class TrialCall<T> {
                   failure == null ? 0 : version.times.runningNanosPerInput(nowNanos),
                   Optional.ofNullable(failure));
           if (failure == null) {
-            scan(value.value());
+            // Scanned before the caller gets the answer, which it may change.
+            nonFinite = NonFiniteCount.orNone(value.value());
           }
           outcome.complete(ended);
           FutureCombinators.settle(result, value, failure);
         });
-      }
-    }
-
-    /** Runs before the caller gets the answer, which it may change. */
-    private void scan(T value) {
-      try {
-        nonFinite = NonFiniteCount.of(value);
-      } catch (Throwable e) { // The leg must complete, whatever the code of an answer throws.
-        log.debug("answer not searched for NaN, since a part of it cannot be read", e);
       }
     }
 

@@ -187,6 +187,38 @@ class NonFiniteAnswersTest {
   }
 
   @Test
+  void a_first_version_of_nans_fails_its_calls_and_is_reported() {
+    try (ScoredNode<float[]> node = serving(_ -> new float[] {NaN}, x -> new float[] {x})) {
+      node.sim.run(Duration.ofSeconds(3));
+
+      assertThat(node.answers).hasSize(NanAnswerMonitor.TOLERATED_ANSWERS);
+      assertThat(node.registry().models().getFirst().problem().orElseThrow())
+          .contains("rejected an answer");
+    }
+  }
+
+  /** Returns whether a version that keeps giving {@code answer} ends up rejected. */
+  private static boolean rejectsRepeated(NanAnswerMonitor monitor, Object input, Object answer) {
+    for (int i = 0; i < NanAnswerMonitor.TOLERATED_ANSWERS; i++) {
+      assertThat(monitor.rejects(input, answer)).isFalse();
+    }
+    return monitor.rejects(input, answer);
+  }
+
+  @Test
+  void a_version_may_answer_nan_for_unknown_users_for_nan_and_beside_a_label() {
+    NanAnswerMonitor monitor = new NanAnswerMonitor();
+    assertThat(rejectsRepeated(monitor, "new user", Map.of("score", NaN))).isTrue();
+    assertThat(monitor.rejects("ada", Map.of("score", 1f))).isFalse();
+    assertThat(rejectsRepeated(monitor, "new user", Map.of("score", NaN))).isFalse();
+
+    assertThat(rejectsRepeated(new NanAnswerMonitor(), output("x", 1), output("y", NaN))).isTrue();
+    assertThat(rejectsRepeated(new NanAnswerMonitor(), output("x", NaN), NaN)).isFalse();
+    assertThat(rejectsRepeated(new NanAnswerMonitor(), 1, output("y", 1, NaN))).isFalse();
+    assertThat(rejectsRepeated(new NanAnswerMonitor(), 1, new Scored("cat", NaN))).isFalse();
+  }
+
+  @Test
   @Tag("slow")
   void a_version_of_nans_is_rolled_back_before_it_has_users_even_without_steps() {
     try (ScoredNode<float[]> node = serving(x -> new float[] {x}, x -> new float[] {NaN})) {
