@@ -227,7 +227,7 @@ public interface CheckpointStore extends Lifecycle {
   /** Removes the pin of {@code id} if {@code holder} has it. */
   CompletableFuture<Void> unpin(CheckpointId id, String holder);
 
-  /** The checkpoints on this node that {@code holder} has pinned. */
+  /** The checkpoints on this node that {@code holder} has pinned, newest first. */
   CompletableFuture<List<CheckpointId>> pinnedBy(String holder);
 
   /**

@@ -260,8 +260,9 @@ public final class MasterBuilder {
    * the last. A new master first validates the checkpoints that the store still has.
    *
    * <p>The holder of the pin is {@code best of JOB}, for {@code CheckpointStore.pinnedBy}. On a new
-   * machine, the job finds its best checkpoint in the store's archive. A new run deletes the best
-   * checkpoint of an earlier one.
+   * machine, the job finds its best checkpoint in the store's archive. The best checkpoint of the
+   * previous run stays pinned too, so the store needs room for both. Those of older runs lose their
+   * pins when a run begins, even if the previous run has failed.
    *
    * @param loss called on its own thread, one call at a time; it may call the master
    */

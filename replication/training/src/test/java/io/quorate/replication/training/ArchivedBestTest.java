@@ -13,6 +13,7 @@ import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -49,6 +50,30 @@ class ArchivedBestTest {
 
       assertThat(train(fleet, 60, 58)).isEqualTo(58);
       assertThat(bucket.list()).hasSize(3);
+    }
+  }
+
+  @Test
+  void a_new_run_on_a_new_machine_leaves_the_previous_runs_best_checkpoint_in_the_archive() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = new Fleet(1, Fleet.job(2).withLimits(limits), 10, 0)) {
+      fleet.computing = _ -> Duration.ofMillis(100);
+      List<CheckpointId> best = new ArrayList<>();
+      for (int run = 1; run <= 3; run++) {
+        fleet.addWorker();
+        fleet.store =
+            CheckpointStore.open(fleet.environment(), CheckpointOptions.in("disk" + run), bucket);
+        try (CheckpointStore store = fleet.store;
+            TrainingMaster master =
+                fleet.master(20).run(run).keepBest(model -> Math.abs(model.step() - 6)).open()) {
+          best.addFirst(fleet.await(master.best()).orElseThrow().id());
+          fleet.await(store.whenArchived());
+
+          assertThat(fleet.await(store.archivedPinsOf("best of job")))
+              .isEqualTo(best.subList(0, Math.min(run, 2)));
+        }
+      }
     }
   }
 

@@ -168,6 +168,26 @@ class RunningJobTest {
   }
 
   @Test
+  void a_run_keeps_the_best_checkpoint_of_the_previous_run_and_of_no_older_one() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = new Fleet(1, Fleet.job(2).withLimits(limits), 10, 0)) {
+      fleet.computing = _ -> Duration.ofMillis(100);
+      List<CheckpointInfo> best = new ArrayList<>();
+      for (int run = 1; run <= 3; run++) {
+        fleet.addWorker();
+        try (TrainingMaster master =
+            fleet.master(20).run(run).keepBest(model -> Math.abs(model.step() - 6)).open()) {
+          best.add(fleet.await(master.best()).orElseThrow());
+        }
+      }
+
+      assertThat(fleet.await(fleet.store.pinnedBy("best of job")))
+          .containsExactly(best.get(2).id(), best.get(1).id());
+    }
+  }
+
+  @Test
   void restarts_leave_no_pinned_checkpoints_behind() {
     TrainingOptions.Limits limits =
         new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);

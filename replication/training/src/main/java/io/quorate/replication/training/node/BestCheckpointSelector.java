@@ -52,6 +52,9 @@ final class BestCheckpointSelector {
   private Optional<CheckpointInfo> best = Optional.empty();
   private double bestLoss = Double.POSITIVE_INFINITY;
 
+  /** The pinned checkpoints of the latest earlier run that this master has found so far. */
+  private final List<CheckpointInfo> previousRun = new ArrayList<>();
+
   /** The failure of the first validation that has failed; null if there is none. */
   private Throwable failure;
 
@@ -76,6 +79,7 @@ final class BestCheckpointSelector {
             .list()
             .thenComposeAsync(this::validateAll, scope)
             .thenCompose(all -> pinFirst(ranked(all)).thenCompose(done -> unpinLosers(all))));
+    then(this::unpinOldRuns);
     archived =
         idle.thenCompose(_ -> store.archivedPinsOf(holder))
             .exceptionally(problem -> {
@@ -106,11 +110,36 @@ final class BestCheckpointSelector {
 
   private CompletableFuture<Void> compareRecovered(CheckpointInfo info) {
     if (run.isOtherRun(info)) {
-      return unpin(info);
+      return keepPreviousRun(List.of(info));
     }
     return lossOf(info)
         .thenComposeAsync(
             loss -> loss.isNaN() ? done() : keepBetter(new Candidate(info, loss)), scope);
+  }
+
+  private CompletableFuture<Void> unpinOldRuns() {
+    return store
+        .list()
+        .thenCombine(
+            store.pinnedBy(holder),
+            (all, pinned) ->
+                all.stream()
+                    .filter(info -> run.isOtherRun(info) && pinned.contains(info.id()))
+                    .toList())
+        .thenComposeAsync(this::keepPreviousRun, scope);
+  }
+
+  /**
+   * Unpins all earlier runs but the latest. Its best checkpoint is the fallback if this run fails
+   * or turns out worse, and the losses of two runs cannot be compared.
+   */
+  private CompletableFuture<Void> keepPreviousRun(List<CheckpointInfo> pinned) {
+    previousRun.addAll(pinned);
+    long latest = previousRun.stream().mapToLong(JobRun::numberOf).max().orElse(0);
+    List<CheckpointInfo> older =
+        previousRun.stream().filter(info -> JobRun.numberOf(info) < latest).toList();
+    previousRun.removeAll(older);
+    return FutureCombinators.all(older.stream().map(this::unpin).toList());
   }
 
   private CompletableFuture<List<Candidate>> validateAll(List<CheckpointInfo> all) {
@@ -119,10 +148,8 @@ final class BestCheckpointSelector {
     // Oldest first, since old checkpoints are deleted first.
     for (CheckpointInfo info :
         all.stream().sorted(Comparator.comparingLong(CheckpointInfo::step)).toList()) {
-      if (run.isOtherRun(info)) {
-        // The best checkpoint of an earlier run loses its pin.
-        candidates.add(new Candidate(info, Double.POSITIVE_INFINITY));
-      } else if (StateShardCodec.jobOf(info).filter(run.job()::equals).isPresent()) {
+      if (!run.isOtherRun(info)
+          && StateShardCodec.jobOf(info).filter(run.job()::equals).isPresent()) {
         chain =
             chain
                 .thenCompose(done -> lossOf(info))

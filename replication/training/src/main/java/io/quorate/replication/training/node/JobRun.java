@@ -16,7 +16,7 @@ import java.util.concurrent.CompletableFuture;
 public record JobRun(String job, long number, long steps) {
   static final String KEY = "run";
 
-  private static long numberOf(CheckpointInfo checkpoint) {
+  static long numberOf(CheckpointInfo checkpoint) {
     return Long.parseLong(checkpoint.metadata().getOrDefault(KEY, "0"));
   }
 
