@@ -40,6 +40,9 @@ import java.util.function.Supplier;
  *
  * <p>A job is refused if it omits a table that has rows, or changes a table's width or optimizer,
  * or the number of slots. Imports and exports continue when nodes fail, join or leave.
+ *
+ * <p>The rows are not in the checkpoint store, so neither its archive nor {@code whenArchived}
+ * covers them. A master whose nodes lack the rows of its checkpoint fails after the step timeout.
  */
 public final class ParameterStore implements Lifecycle {
   private final ParameterNode node;
