@@ -14,6 +14,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.rpc.EndpointCarrier;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateExpiredException;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
@@ -297,15 +298,19 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
     }
   }
 
+  /** The native provider names a refused certificate only in the causes of its exception. */
   private static String describeTls(Throwable failure) {
+    String reason = String.valueOf(failure.getMessage());
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof CertificateExpiredException) {
         return "the peer's certificate has expired: " + cause.getMessage();
       } else if (cause instanceof ClosedChannelException || cause instanceof NotSslRecordException) {
         return "the peer may not use TLS";
+      } else if (cause instanceof CertificateException) {
+        reason = "the peer's certificate is not trusted: " + cause.getMessage();
       }
     }
-    return String.valueOf(failure.getMessage());
+    return reason;
   }
 
   private void beginOnce() {

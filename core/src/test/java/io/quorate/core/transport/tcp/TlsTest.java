@@ -151,7 +151,7 @@ class TlsTest {
 
     assertNotServed(node(B, authority.expired("b")), a, "");
     assertNotServed(node(B, foreignTrusting), a, "");
-    assertNotServed(node(B, foreign), a, "");
+    assertNotServed(node(B, foreign), a, "the peer's certificate is not trusted: PKIX");
     await(() -> closed(CloseReason.TLS_FAILED) >= 3);
   }
 
@@ -159,7 +159,7 @@ class TlsTest {
   void item_21_an_expired_server_is_refused() throws Exception {
     Environment a = serve(authority.expired("a"));
 
-    assertNotServed(node(B, authority.node("b")), a, "tls_failed");
+    assertNotServed(node(B, authority.node("b")), a, "the peer's certificate has expired");
   }
 
   @Test
