@@ -39,10 +39,7 @@ final class TlsContexts {
 
   private TlsContexts(TlsOptions options, NetworkNode node, long handshakeMillis) {
     this.handshakeMillis = handshakeMillis;
-    this.reloader =
-        options == null
-            ? null
-            : new TlsFileReloader<>(options, () -> load(options, node), Loaded::problem);
+    this.reloader = options == null ? null : reloaderOf(options, node);
     if (reloader != null && !reloader.current().problem().isEmpty()) {
       NettyLoops.log.warn("{} file={}", reloader.current().problem(), options.certificates());
     }
@@ -103,11 +100,16 @@ final class TlsContexts {
     }
   }
 
-  private static Loaded load(TlsOptions options, NetworkNode node)
+  private static TlsFileReloader<Loaded> reloaderOf(TlsOptions options, NetworkNode node) {
+    TlsProviderSelector providers = new TlsProviderSelector();
+    return new TlsFileReloader<>(options, () -> load(options, node, providers), Loaded::problem);
+  }
+
+  private static Loaded load(TlsOptions options, NetworkNode node, TlsProviderSelector providers)
       throws IOException, GeneralSecurityException {
     checkRights(options.privateKey());
     TlsFiles files = TlsFiles.read(options);
-    SslProvider provider = TlsProviderSelector.select(files);
+    SslProvider provider = providers.select(files);
     NettyLoops.log.info("TLS provider selected node={} provider={}", node.self(), provider);
     SslContext server =
         SslContextBuilder.forServer(files.key(), files.chain())

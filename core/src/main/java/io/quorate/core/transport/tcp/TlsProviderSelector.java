@@ -14,27 +14,30 @@ final class TlsProviderSelector {
 
   private static final int MAX_CURVE_BITS = 384;
 
-  private TlsProviderSelector() {}
+  private final boolean allowsNative;
 
   /**
-   * The provider for a node with these files.
+   * Reads the system property, which then holds for all renewals of a node's certificate.
    *
-   * @throws IllegalArgumentException if the system property has an unknown value
+   * @throws IllegalArgumentException if the property has an unknown value
    */
-  static SslProvider select(TlsFiles files) {
+  TlsProviderSelector() {
     String wanted = System.getProperty(PROPERTY, "auto");
     if (!wanted.equals("auto") && !wanted.equals("jdk")) {
       throw new IllegalArgumentException(
           PROPERTY + " must be auto or jdk, was " + Text.quote(wanted));
     }
+    this.allowsNative = wanted.equals("auto");
+  }
+
+  /** The provider for a node with these files. */
+  SslProvider select(TlsFiles files) {
     // An authority with an unusual key probably gives such keys to the peers.
     boolean hasUsualKeys =
         Stream.concat(files.chain().stream(), files.authorities().stream())
             .map(X509Certificate::getPublicKey)
             .allMatch(TlsProviderSelector::isUsual);
-    return wanted.equals("auto") && hasUsualKeys && hasLibrary()
-        ? SslProvider.OPENSSL
-        : SslProvider.JDK;
+    return allowsNative && hasUsualKeys && hasLibrary() ? SslProvider.OPENSSL : SslProvider.JDK;
   }
 
   /** The native library cannot sign or verify a handshake with other keys, such as Ed25519. */

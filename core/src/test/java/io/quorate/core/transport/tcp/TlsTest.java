@@ -91,10 +91,13 @@ class TlsTest {
     TlsFiles files = TlsFiles.read(authority.node("a"));
 
     System.setProperty(TlsProviderSelector.PROPERTY, providerOfA);
-    assertThat(TlsProviderSelector.select(files))
+    TlsProviderSelector providers = new TlsProviderSelector();
+    // A renewal keeps the setting with which the node has started.
+    System.setProperty(TlsProviderSelector.PROPERTY, providerOfB);
+    assertThat(providers.select(files))
         .isEqualTo(providerOfA.equals("auto") ? SslProvider.OPENSSL : SslProvider.JDK);
     System.setProperty(TlsProviderSelector.PROPERTY, "native");
-    assertThatThrownBy(() -> TlsProviderSelector.select(files))
+    assertThatThrownBy(TlsProviderSelector::new)
         .hasMessage("quorate.tls.provider must be auto or jdk, was \"native\"");
   }
 
