@@ -99,6 +99,9 @@
     <test.jvm.agent/>
     <!-- Set by the profile netty-4.1. -->
     <test.netty.version>${netty.version}</test.netty.version>
+    <!-- With "auto", the tests of core and examples use native TLS, in the version that Netty's BOM names. -->
+    <test.tls.provider>jdk</test.tls.provider>
+    <test.tcnative.version>2.0.86.Final</test.tcnative.version>
     <test.heap>1g</test.heap>
     <test.timeout>20 m</test.timeout>
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->

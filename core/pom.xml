@@ -60,13 +60,13 @@
           <systemPropertyVariables>
             <netty.expected>${test.netty.version}</netty.expected>
             <!-- As for applications without the native library. TlsTest selects both providers. -->
-            <quorate.tls.provider>jdk</quorate.tls.provider>
+            <quorate.tls.provider>${test.tls.provider}</quorate.tls.provider>
           </systemPropertyVariables>
           <additionalClasspathDependencies combine.children="append">
             <additionalClasspathDependency>
               <groupId>io.netty</groupId>
               <artifactId>netty-tcnative-boringssl-static</artifactId>
-              <version>2.0.86.Final</version>
+              <version>${test.tcnative.version}</version>
             </additionalClasspathDependency>
           </additionalClasspathDependencies>
         </configuration>

@@ -25,7 +25,7 @@ import java.util.Set;
  * Thread-safe.
  */
 final class TlsContexts {
-  private static final String PROTOCOL = "TLSv1.3";
+  static final String PROTOCOL = "TLSv1.3";
 
   private final long handshakeMillis;
 

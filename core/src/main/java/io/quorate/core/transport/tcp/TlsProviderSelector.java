@@ -7,6 +7,7 @@ import java.security.PublicKey;
 import java.security.cert.X509Certificate;
 import java.security.interfaces.ECPublicKey;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLException;
 
 /** Selects the native TLS of {@code netty-tcnative} where it can be used, or else the JDK's. */
 final class TlsProviderSelector {
@@ -37,7 +38,9 @@ final class TlsProviderSelector {
         Stream.concat(files.chain().stream(), files.authorities().stream())
             .map(X509Certificate::getPublicKey)
             .allMatch(TlsProviderSelector::isUsual);
-    return allowsNative && hasUsualKeys && hasLibrary() ? SslProvider.OPENSSL : SslProvider.JDK;
+    return allowsNative && hasUsualKeys && hasLibrary(files)
+        ? SslProvider.OPENSSL
+        : SslProvider.JDK;
   }
 
   /** The native library cannot sign or verify a handshake with other keys, such as Ed25519. */
@@ -47,11 +50,16 @@ final class TlsProviderSelector {
         : key.getAlgorithm().equals("RSA");
   }
 
-  private static boolean hasLibrary() {
+  private static boolean hasLibrary(TlsFiles files) {
     try {
-      return OpenSsl.isAvailable() && SslProvider.isTlsv13Supported(SslProvider.OPENSSL);
-    } catch (LinkageError e) {
-      NettyLoops.log.warn("native TLS is off: its library does not fit this Netty", e);
+      if (!OpenSsl.isAvailable() || !SslProvider.isTlsv13Supported(SslProvider.OPENSSL)) {
+        return false;
+      }
+      NativeHandshakeCheck.run(files);
+      return true;
+    } catch (LinkageError | SSLException e) {
+      NettyLoops.log.warn(
+          "native TLS is off: use the version of netty-tcnative that Netty's BOM names", e);
       return false;
     }
   }
