@@ -208,5 +208,31 @@
         </plugins>
       </build>
     </profile>
+    <!-- mvn -Dtest.tls.provider=auto test: the nodes of the tests use native TLS. -->
+    <profile>
+      <id>native-tls</id>
+      <activation>
+        <property>
+          <name>test.tls.provider</name>
+          <value>auto</value>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration>
+              <additionalClasspathDependencies>
+                <additionalClasspathDependency>
+                  <groupId>io.netty</groupId>
+                  <artifactId>netty-tcnative-boringssl-static</artifactId>
+                  <version>${test.tcnative.version}</version>
+                </additionalClasspathDependency>
+              </additionalClasspathDependencies>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
   </profiles>
 </project>
