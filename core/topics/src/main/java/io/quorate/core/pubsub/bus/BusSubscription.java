@@ -16,6 +16,9 @@ import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
 import io.quorate.core.pubsub.bus.HeldDelivery.Admission;
+import io.quorate.core.pubsub.bus.QueuedItem.Assigned;
+import io.quorate.core.pubsub.bus.QueuedItem.Closed;
+import io.quorate.core.pubsub.bus.QueuedItem.Missed;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -81,12 +84,6 @@ final class BusSubscription implements Subscription {
 
   /** The tag of the latest delivery; owned by the bus's loop. */
   private long lastTag;
-
-  /** Ends the subscription. */
-  record Closed(String reason) {}
-
-  /** Marks an entry in {@link #assignments}. */
-  record Assigned(String topic) {}
 
   BusSubscription(
       BrokerBus bus,
@@ -218,13 +215,10 @@ final class BusSubscription implements Subscription {
   /** Queues a gap if {@code lostFrom} is not negative; see {@link Places#taken}. */
   private void reportLoss(BrokerEffect.Deliver effect, long lostFrom) {
     if (lostFrom >= 0) {
-      enqueue(
+      Gap gap =
           new Gap(
-              effect.topic(),
-              effect.partition(),
-              lostFrom,
-              Long.MAX_VALUE,
-              Gap.Reason.BROKER_LOST));
+              effect.topic(), effect.partition(), lostFrom, Long.MAX_VALUE, Gap.Reason.BROKER_LOST);
+      enqueue(new Missed(gap));
     }
   }
 
@@ -238,7 +232,7 @@ final class BusSubscription implements Subscription {
       warnOfGapNanos = bus.nowNanos() + WARNING_INTERVAL_NANOS;
       log.warn("subscriber has missed messages gap={}", gap);
     }
-    enqueue(gap);
+    enqueue(new Missed(gap));
   }
 
   /** On the loop: drops queued deliveries of partitions that have moved elsewhere. */
@@ -362,7 +356,7 @@ final class BusSubscription implements Subscription {
     return bus.answer(replyTo, answer);
   }
 
-  private void enqueue(Object item) {
+  private void enqueue(QueuedItem item) {
     queue.add(item);
     schedule();
   }

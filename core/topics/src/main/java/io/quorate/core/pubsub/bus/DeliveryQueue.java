@@ -14,23 +14,23 @@ import java.util.function.Predicate;
  * front; only the bus's loop returns deliveries to the broker. Thread-safe.
  */
 final class DeliveryQueue {
-  private final Deque<Object> items = new ArrayDeque<>();
+  private final Deque<QueuedItem> items = new ArrayDeque<>();
 
   /** False if no item is a {@link HeldRun}. */
   private boolean mayHaveRuns;
 
-  synchronized void add(Object item) {
+  synchronized void add(QueuedItem item) {
     items.add(item);
     mayHaveRuns |= item instanceof HeldRun;
   }
 
   /** The first item; null if there is none. */
-  synchronized Object peek() {
+  synchronized QueuedItem peek() {
     return items.peek();
   }
 
   /** The first item that {@code which} selects; null if there is none. Spreads the runs. */
-  Object first(Predicate<Object> which) {
+  QueuedItem first(Predicate<QueuedItem> which) {
     spread();
     synchronized (this) {
       return items.stream().filter(which).findFirst().orElse(null);
@@ -46,7 +46,7 @@ final class DeliveryQueue {
         .toList();
   }
 
-  synchronized void remove(Object item) {
+  synchronized void remove(QueuedItem item) {
     items.remove(item);
   }
 
@@ -59,7 +59,7 @@ final class DeliveryQueue {
     List<HeldRun> runs = new ArrayList<>();
     synchronized (this) {
       for (int left = mayHaveRuns ? items.size() : 0; left > 0; left--) {
-        Object item = items.remove();
+        QueuedItem item = items.remove();
         if (item instanceof HeldRun run) {
           runs.add(run);
           items.addAll(run.takeRest());
@@ -73,7 +73,7 @@ final class DeliveryQueue {
   }
 
   /** The present items, without runs. */
-  private List<Object> singles() {
+  private List<QueuedItem> singles() {
     spread();
     synchronized (this) {
       return List.copyOf(items);
@@ -87,7 +87,7 @@ final class DeliveryQueue {
    */
   void takeBack(Predicate<HeldDelivery> which, Consumer<HeldDelivery> how) {
     List<HeldDelivery> found = new ArrayList<>();
-    for (Object each : singles()) {
+    for (QueuedItem each : singles()) {
       if (each instanceof HeldDelivery delivery && delivery.comesAgain() && which.test(delivery)) {
         found.add(delivery);
       }
@@ -103,7 +103,7 @@ final class DeliveryQueue {
    */
   void giveBack(Predicate<HeldDelivery> which) {
     Set<String> keys = new HashSet<>();
-    for (Object each : singles()) {
+    for (QueuedItem each : singles()) {
       if (each instanceof HeldDelivery delivery
           && delivery.isWaiting()
           && !delivery.effect().key().isEmpty()

@@ -174,7 +174,7 @@ final class DeliveryRenewal {
   }
 
   private boolean holdsDeliveryOf(String topic) {
-    Predicate<Object> ofTopic =
+    Predicate<QueuedItem> ofTopic =
         item -> item instanceof HeldDelivery delivery && delivery.topic().equals(topic);
     return subscription.queue().first(ofTopic) != null
         || current.stream().anyMatch(ofTopic)

@@ -30,9 +30,9 @@ final class DeliverySelector {
   }
 
   /** The queued item that the subscriber may receive now; null if there is none. */
-  Object next() {
+  QueuedItem next() {
     boolean full = subscription.isOpen() && subscription.inHand() >= subscription.options.credits();
-    Object item;
+    QueuedItem item;
     if (slots == null) {
       item = queue.peek();
       if (isAt(item, Admission.SET_ASIDE)) {
@@ -49,12 +49,12 @@ final class DeliverySelector {
                   .and(each ->
                       each instanceof HeldDelivery next
                           ? !next.isWaiting() || mayLeaveQueue(next, full)
-                          : !(each instanceof BusSubscription.Closed && slots.isBusy())));
+                          : !(each instanceof QueuedItem.Closed && slots.isBusy())));
     }
     return isAt(item, Admission.ASKED) ? null : item;
   }
 
-  private boolean isAt(Object item, Admission admission) {
+  private boolean isAt(QueuedItem item, Admission admission) {
     return item instanceof HeldDelivery delivery
         && delivery.admission == admission
         && subscription.isOpen()
@@ -62,7 +62,7 @@ final class DeliverySelector {
   }
 
   /** A filter for one pass over the queue, which skips the keys that wait at the gate. */
-  private Predicate<Object> notSetAside() {
+  private Predicate<QueuedItem> notSetAside() {
     Set<String> keys = new HashSet<>();
     return item -> {
       if (!(item instanceof HeldDelivery delivery)) {

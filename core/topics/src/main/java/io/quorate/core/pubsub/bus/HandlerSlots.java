@@ -54,11 +54,11 @@ final class HandlerSlots {
    * The first item of {@code queue} that need not wait; null if there is none. No slot is freed
    * during the search, so a delivery cannot overtake an earlier one of its key.
    */
-  synchronized Object first(DeliveryQueue queue, Predicate<Object> mayGoOn) {
+  synchronized QueuedItem first(DeliveryQueue queue, Predicate<QueuedItem> mayGoOn) {
     if (running.size() < size) {
       return queue.first(mayGoOn);
     }
-    Object head = queue.peek();
+    QueuedItem head = queue.peek();
     return head != null && mayGoOn.test(head) ? head : null;
   }
 

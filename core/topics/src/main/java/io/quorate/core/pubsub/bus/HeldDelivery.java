@@ -15,7 +15,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
 /** A delivery that waits for a subscriber, or that the subscriber is working on. Thread-safe. */
-final class HeldDelivery implements Delivery {
+final class HeldDelivery implements Delivery, QueuedItem {
   private static final Duration MAX_TIME = Duration.ofDays(365);
 
   /** The stages of a delivery, in order. */

@@ -16,7 +16,7 @@ import java.util.concurrent.CompletableFuture;
  * <p>A call takes long if it is still running after {@code BusOptions.acknowledgeDelay}. Remote
  * buses, manual acknowledgements and concurrent handlers use single deliveries.
  */
-final class HeldRun {
+final class HeldRun implements QueuedItem {
   /** The index of no delivery. */
   static final int NONE = -1;
 

@@ -13,8 +13,9 @@ import io.quorate.core.pubsub.broker.SubscriberNote;
 import io.quorate.core.pubsub.broker.SubscriberNoteCodec;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.broker.protocol.BrokerEffect;
-import io.quorate.core.pubsub.bus.BusSubscription.Assigned;
-import io.quorate.core.pubsub.bus.BusSubscription.Closed;
+import io.quorate.core.pubsub.bus.QueuedItem.Assigned;
+import io.quorate.core.pubsub.bus.QueuedItem.Closed;
+import io.quorate.core.pubsub.bus.QueuedItem.Missed;
 import java.time.Duration;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -128,7 +129,7 @@ final class SubscriberRunner {
   private void run() {
     SubscriberInvoker own = invoker;
     for (int i = 0; i < TURN; i++) {
-      Object item = selector.next();
+      QueuedItem item = selector.next();
       if (item == null) {
         break;
       }
@@ -139,7 +140,7 @@ final class SubscriberRunner {
         continue;
       }
       own.begin();
-      bring(item);
+      dispatch(item);
       own.end();
       if (own != invoker) {
         // The call was abandoned, and another thread works for the subscriber.
@@ -162,15 +163,13 @@ final class SubscriberRunner {
     schedule();
   }
 
-  private void bring(Object item) {
-    if (item instanceof Closed(String reason)) {
-      close(reason);
-    } else if (item instanceof HeldRun run) {
-      bring(run);
-    } else if (item instanceof HeldDelivery delivery) {
-      bring(delivery);
-    } else if (subscription.isServing()) {
-      announce(item);
+  private void dispatch(QueuedItem item) {
+    switch (item) {
+      case HeldRun run -> bring(run);
+      case HeldDelivery delivery -> bring(delivery);
+      case Missed(Gap gap) -> announce(gap);
+      case Assigned mark -> announce(mark);
+      case Closed(String reason) -> close(reason);
     }
   }
 
@@ -208,12 +207,17 @@ final class SubscriberRunner {
     }
   }
 
-  private void announce(Object event) {
-    if (event instanceof Gap gap) {
+  private void announce(Gap gap) {
+    if (subscription.isServing()) {
       guard("onGap", () -> subscriber.onGap(gap));
+    }
+  }
+
+  private void announce(Assigned mark) {
+    if (!subscription.isServing()) {
       return;
     }
-    BrokerEffect.Assign assign = subscription.takeAssignment((Assigned) event);
+    BrokerEffect.Assign assign = subscription.takeAssignment(mark);
     guard(
         "onAssignment",
         () ->
