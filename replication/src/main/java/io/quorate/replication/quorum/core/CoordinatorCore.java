@@ -249,21 +249,21 @@ public final class CoordinatorCore {
   private void answered(
       Operation operation, int replica, QuorumMessage.Reply reply, long nowNanos) {
     operation.owingValue &= ~(1L << replica);
-    if (reply instanceof QuorumMessage.Held held) {
-      versions.saw(operation.key, held.tag());
-      if (operation.phase == Operation.Phase.ASK) {
-        operation.heard(replica, held);
-        decide(operation, nowNanos);
+    switch (reply) {
+      case QuorumMessage.Held held -> {
+        versions.saw(operation.key, held.tag());
+        if (operation.phase == Operation.Phase.ASK) {
+          operation.heard(replica, held);
+          decide(operation, nowNanos);
+        }
       }
-    } else if (reply instanceof QuorumMessage.Stored) {
-      if (operation.phase != Operation.Phase.ASK) {
-        operation.holds(replica);
-        written(operation);
+      case QuorumMessage.Stored _ -> {
+        if (operation.phase != Operation.Phase.ASK) {
+          operation.holds(replica);
+          written(operation);
+        }
       }
-    } else if (reply instanceof QuorumMessage.Refused refused) {
-      refused(operation, replica, refused, nowNanos);
-    } else {
-      throw new AssertionError("unhandled reply " + reply);
+      case QuorumMessage.Refused refused -> refused(operation, replica, refused, nowNanos);
     }
   }
 
