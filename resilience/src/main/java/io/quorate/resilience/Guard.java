@@ -706,7 +706,7 @@ public final class Guard implements Measured {
 
     /**
      * Decides which attempts count as failed. If not given, {@link Outcome.Classifier#standard}
-     * decides, except that an {@code IllegalArgumentException} says nothing about the service.
+     * decides. Pass the attempts that your own rule does not cover on to that classifier.
      */
     public Builder classify(Outcome.Classifier classifier) {
       this.classifier = Objects.requireNonNull(classifier, "classifier");

@@ -21,10 +21,11 @@ public enum Outcome {
     Outcome of(Object result, Throwable error);
 
     /**
-     * The default: what returns has succeeded, what throws has failed; refusals further in and
-     * interruption say nothing. A {@code CancellationException} is a failure like any other, since
-     * clients throw it when their own time-out is over; guards know by themselves whether their
-     * caller has cancelled a call.
+     * The default: what returns has succeeded, what throws has failed; refusals further in,
+     * interruption and an {@code IllegalArgumentException}, which is the fault of the request, say
+     * nothing. A {@code CancellationException} is a failure like any other, since clients throw it
+     * when their own time-out is over; guards know by themselves whether their caller has cancelled
+     * a call.
      */
     static Classifier standard() {
       return (result, error) -> {
@@ -32,7 +33,9 @@ public enum Outcome {
           return SUCCESS;
         }
         boolean saysNothing =
-            error instanceof RejectedException || error instanceof InterruptedException;
+            error instanceof RejectedException
+                || error instanceof InterruptedException
+                || error instanceof IllegalArgumentException;
         return saysNothing ? IGNORED : FAILURE;
       };
     }

@@ -214,16 +214,13 @@ final class Pipeline {
     if (failure instanceof RejectedException || Guard.isNobodyWaiting(failure)) {
       return false;
     }
-    // An invalid request would fail again, and would use up the budget for real failures.
-    boolean isInvalid = classifier == null && failure instanceof IllegalArgumentException;
-    return retry.isWorth(failure, isInvalid ? Outcome.IGNORED : outcome)
+    return retry.isWorth(failure, outcome)
         && (retry.idempotent() || !retry.mayHaveTakenEffect().test(failure));
   }
 
   /**
-   * The outcome that a failure has for breaker, limit and balancer. An {@code
-   * IllegalArgumentException} is the fault of the request, unless the user's classifier decides. A
-   * deadline that no answer could have met is the fault of the caller.
+   * The outcome that a failure has for breaker, limit and balancer. A deadline that no answer
+   * could have met is the fault of the caller.
    */
   Outcome outcomeForCallee(Outcome outcome, Throwable thrown) {
     if (outcome != Outcome.FAILURE || thrown == null) {
@@ -232,8 +229,9 @@ final class Pipeline {
     Throwable failure = Failures.unwrapped(thrown);
     boolean isCallersFault =
         failure instanceof TimedOutException late
-            ? late.isDeadline() && quickestNanos < Long.MAX_VALUE && late.nanos < quickestNanos
-            : classifier == null && failure instanceof IllegalArgumentException;
+            && late.isDeadline()
+            && quickestNanos < Long.MAX_VALUE
+            && late.nanos < quickestNanos;
     return isCallersFault ? Outcome.IGNORED : outcome;
   }
 
@@ -520,7 +518,10 @@ final class Pipeline {
     }
     Failures.keep(told, last);
     Throwable failure = Failures.unwrapped(told);
-    if (!(failure instanceof RejectedException) && outcomeOf(null, failure) == Outcome.FAILURE) {
+    // An invalid request says nothing about the service, but its call has failed.
+    if (failure instanceof IllegalArgumentException
+        || (!(failure instanceof RejectedException)
+            && outcomeOf(null, failure) == Outcome.FAILURE)) {
       failures.increment();
     }
     if (attempts > 1) {

@@ -70,9 +70,7 @@ public enum Verdict {
       return ANSWERED;
     }
     Throwable failure = Failures.of(call);
-    return failure instanceof IllegalArgumentException
-        ? INVALID
-        : of(Outcome.Classifier.standard().of(null, failure), failure);
+    return of(Outcome.Classifier.standard().of(null, failure), failure);
   }
 
   /** The verdict on an attempt that was sent; {@code thrown} is null if the attempt returned. */

@@ -496,7 +496,17 @@ class GuardTest {
     assertThat(breaker.stats().failures()).isZero();
     assertThat(strict.stats().failures()).isEqualTo(200);
 
-    Guard judged = guard().breaker(breaker).classify(Outcome.Classifier.standard()).build();
+    Guard delegating =
+        guard()
+            .breaker(breaker)
+            .retry(Retry.idempotent(3))
+            .classify((result, error) -> Outcome.Classifier.standard().of(result, error))
+            .build();
+    assertThatThrownBy(() -> delegating.call(invalid)).hasMessage("context too long");
+    assertThat(delegating.stats().retries()).isZero();
+    assertThat(breaker.stats().failures()).isZero();
+
+    Guard judged = guard().breaker(breaker).classify((_, _) -> Outcome.FAILURE).build();
     assertThatThrownBy(() -> judged.call(invalid)).hasMessage("context too long");
     assertThat(breaker.stats().failures()).isEqualTo(1);
   }

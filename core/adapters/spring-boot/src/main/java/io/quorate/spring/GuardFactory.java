@@ -136,11 +136,9 @@ final class GuardFactory {
       }
     }
     Outcome.Classifier standard = Outcome.Classifier.standard();
-    // A classifier replaces the guard's own rule for an IllegalArgumentException.
     Predicate<Throwable> isIgnored =
         error ->
-            error instanceof IllegalArgumentException
-                || SecurityRules.isDenial(error)
+            SecurityRules.isDenial(error)
                 || types.stream().anyMatch(type -> type.isInstance(error));
     guard.classify((result, error) ->
         error != null && isIgnored.test(error) ? Outcome.IGNORED : standard.of(result, error));
