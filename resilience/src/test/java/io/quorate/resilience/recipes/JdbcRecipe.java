@@ -31,12 +31,16 @@ final class JdbcRecipe {
             .build();
   }
 
-  /** Deadlocks and lost connections count as failures; an invalid query does not. */
+  /** The SQL states of lost connections, deadlocks, exhausted resources and shutdowns. */
+  private static final String FAILURE_STATES = "(08|40|53|57|58).*";
+
+  /** An invalid query is no failure. Some drivers, such as PostgreSQL's, set only the state. */
   static Outcome classify(Object result, Throwable error) {
     boolean isInvalidQuery =
-        error instanceof SQLException
-            && !(error instanceof SQLTransientException)
-            && !(error instanceof SQLRecoverableException);
+        error instanceof SQLException failure
+            && !(failure instanceof SQLTransientException)
+            && !(failure instanceof SQLRecoverableException)
+            && !String.valueOf(failure.getSQLState()).matches(FAILURE_STATES);
     return isInvalidQuery ? Outcome.IGNORED : Outcome.Classifier.standard().of(result, error);
   }
 

@@ -3,6 +3,7 @@ package io.quorate.resilience.recipes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.resilience.Outcome;
 import io.quorate.resilience.TimedOutException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -47,6 +48,17 @@ class JdbcRecipeTest {
 
     assertThat(recipe.count("select count(*) from system_range(1, 12)")).isEqualTo(12);
     assertThat(connections).hasValue(3);
+  }
+
+  @Test
+  void a_lost_connection_or_a_deadlock_is_a_failure_even_if_only_its_state_says_so() {
+    for (String state : new String[] {"08001", "08006", "40P01", "53300", "57P01"}) {
+      assertThat(JdbcRecipe.classify(null, new SQLException("failed", state)))
+          .as(state)
+          .isEqualTo(Outcome.FAILURE);
+    }
+    assertThat(JdbcRecipe.classify(null, new SQLException("duplicate key", "23505")))
+        .isEqualTo(Outcome.IGNORED);
   }
 
   @Test
