@@ -56,7 +56,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Topics are {@link TopicKind#DURABLE}. Options that Kafka cannot keep are refused when a topic
  * is created: other kinds, {@link Overflow#REFUSE}, {@link Retention#maxMessages}; {@link
- * #topicOptions} is a valid start. A request without a listener fails at its deadline.
+ * #topicOptions} is a valid start. The default of {@link Retention#maxBytes}, 16 MiB, sets no limit
+ * in Kafka. A request without a listener fails at its deadline.
  *
  * <p>Kafka stores one position for each partition of a group. When a partition moves to another
  * member, messages that were settled behind an open one are delivered again, and attempts are

@@ -17,7 +17,7 @@ final class TopicConfigMapper {
 
   /** Kafka's settings for {@code options}. */
   static Map<String, String> of(TopicOptions options) {
-    Retention retention = options.retention();
+    Retention retention = retentionOf(options);
     String maxAge = Long.toString(retention.maxAge().toMillis());
     boolean unbounded = retention.maxBytes() == Long.MAX_VALUE;
     return Map.of(
@@ -35,6 +35,17 @@ final class TopicConfigMapper {
         Long.toString(Math.max(MIN_BATCH_BYTES, recordBytes(options))));
   }
 
+  /**
+   * The default size is no limit. Embedded topics keep unread messages beyond that size, but Kafka
+   * would drop them.
+   */
+  private static Retention retentionOf(TopicOptions options) {
+    Retention retention = options.retention();
+    return retention.maxBytes() == Retention.defaults().maxBytes()
+        ? retention.withMaxBytes(Long.MAX_VALUE)
+        : retention;
+  }
+
   /** Kafka counts its own overhead, and keys and headers as bytes. */
   private static long recordBytes(TopicOptions options) {
     return Math.min(Integer.MAX_VALUE, 3L * options.maxMessageBytes() + 4_096);
@@ -48,7 +59,7 @@ final class TopicConfigMapper {
    */
   static TopicOptions merge(TopicOptions declared, int partitions, Map<String, String> actual) {
     Map<String, String> expected = of(declared);
-    Retention retention = declared.retention();
+    Retention retention = retentionOf(declared);
     int maxMessageBytes = declared.maxMessageBytes();
     for (Map.Entry<String, String> setting : expected.entrySet()) {
       String value = actual.getOrDefault(setting.getKey(), setting.getValue());

@@ -2,6 +2,7 @@ package io.quorate.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicOptions;
 import java.time.Duration;
 import java.util.HashMap;
@@ -35,6 +36,20 @@ class TopicConfigMapperTest {
     assertThat(merged.retention().maxAge()).isEqualTo(Duration.ofDays(36_500));
     assertThat(merged.retention().maxBytes()).isEqualTo(100_000);
     assertThat(merged.maxMessageBytes()).isEqualTo(70_000);
+  }
+
+  @Test
+  void the_default_size_of_embedded_topics_sets_no_limit_and_an_existing_limit_stays() {
+    TopicOptions unstated =
+        declared.withRetention(Retention.defaults().withMaxMessages(Integer.MAX_VALUE));
+    TopicOptions stated = unstated.withRetention(unstated.retention().withMaxBytes(1 << 30));
+
+    assertThat(TopicConfigMapper.of(unstated)).containsEntry("retention.bytes", "-1");
+    assertThat(TopicConfigMapper.of(stated)).containsEntry("retention.bytes", "1073741824");
+    assertThat(TopicConfigMapper.merge(unstated, 2, TopicConfigMapper.of(unstated)))
+        .isEqualTo(declared);
+    assertThat(TopicConfigMapper.merge(unstated, 2, Map.of("retention.bytes", "16777216")))
+        .isEqualTo(unstated);
   }
 
   @Test
