@@ -75,7 +75,7 @@ public record GuardProperties(
   /**
    * The rate limit of a guard, for this process alone.
    *
-   * @param permits the number of attempts in each period
+   * @param permits the average number of attempts in a period
    * @param period the length of the period
    * @param burst the number of attempts that may begin at once; {@code permits} by default
    * @since 0.3.0
