@@ -168,7 +168,6 @@
             <include>io/quorate/servers/*.java</include>
             <include>cli/TemporaryDirectory.java</include>
             <include>Visits.java</include>
-            <include>tabular/CsvFile.java</include>
             <include>tabular/TableException.java</include>
           </includes>
         </configuration>

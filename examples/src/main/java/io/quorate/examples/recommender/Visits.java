@@ -1,7 +1,8 @@
 package io.quorate.examples.recommender;
 
-import io.quorate.examples.tabular.CsvFile;
 import io.quorate.examples.tabular.TableException;
+import io.quorate.replication.data.CsvTable;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -81,18 +82,23 @@ public record Visits(SortedMap<Integer, int[]> byUser, int items) {
   }
 
   /**
-   * Reads a table of users and items, as {@link CsvFile} does. Both are numbers. With a header, the
+   * Reads a table of users and items, as {@link CsvTable} does. Both are numbers. With a header, the
    * columns are found by their names; without one, the user comes first.
    *
    * @throws TableException if the file cannot be read or has another form
    */
   public static Visits read(Path file) {
-    List<CsvFile.Line> lines = CsvFile.read(file).lines();
-    if (lines.isEmpty()) {
+    CsvTable csv;
+    try {
+      csv = CsvTable.read(file);
+    } catch (IOException e) {
+      throw new TableException(e.getMessage());
+    }
+    if (csv.names().isEmpty()) {
       throw new TableException(file + ": line 1: empty: expected visits, user,item");
     }
-    CsvFile.Line first = lines.get(0);
-    boolean headed = first.cells().stream().noneMatch(cell -> cell.matches("[0-9.,+-]+"));
+    CsvTable.Line first = csv.header().orElseGet(csv.rows()::getFirst);
+    boolean headed = csv.header().isPresent();
     int userAt = headed ? column(file, first, "user") : 0;
     int itemAt = headed ? column(file, first, "item") : 1;
     if (first.cells().size() < 2 || !headed && first.cells().size() > 2) {
@@ -105,7 +111,7 @@ public record Visits(SortedMap<Integer, int[]> byUser, int items) {
     }
     SortedMap<Integer, Set<Integer>> histories = new TreeMap<>();
     int items = 0;
-    for (CsvFile.Line line : headed ? lines.subList(1, lines.size()) : lines) {
+    for (CsvTable.Line line : csv.rows()) {
       int user = positive(file, line, userAt, Integer.MAX_VALUE);
       int item = positive(file, line, itemAt, MAX_ITEMS);
       histories.computeIfAbsent(user, key -> new LinkedHashSet<>()).add(item);
@@ -122,7 +128,7 @@ public record Visits(SortedMap<Integer, int[]> byUser, int items) {
   }
 
   /** The column called {@code name}, or the only one whose name contains it, such as user_id. */
-  private static int column(Path file, CsvFile.Line header, String name) {
+  private static int column(Path file, CsvTable.Line header, String name) {
     List<String> names =
         header.cells().stream().map(cell -> cell.toLowerCase(Locale.ROOT)).toList();
     List<Integer> found =
@@ -140,7 +146,7 @@ public record Visits(SortedMap<Integer, int[]> byUser, int items) {
             + String.join(",", header.cells()));
   }
 
-  private static int positive(Path file, CsvFile.Line line, int column, int most) {
+  private static int positive(Path file, CsvTable.Line line, int column, int most) {
     String cell = line.cells().get(column);
     // Spreadsheets and data frames write whole numbers with decimals in some columns.
     String digits = cell.replaceFirst("[.,]0{1,2}$", "");

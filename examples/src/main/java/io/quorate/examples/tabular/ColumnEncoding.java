@@ -7,7 +7,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.regex.Pattern;
 
@@ -15,10 +14,9 @@ import java.util.regex.Pattern;
  * The encoding of one column for the model: a number, or the index of a frequent word.
  *
  * @param name the name from the header
- * @param style the format of its numbers
  * @param words the index of each word among the features; empty for numbers
  */
-public record ColumnEncoding(String name, NumberStyle style, Map<String, Integer> words) {
+public record ColumnEncoding(String name, Map<String, Integer> words) {
   private static final int MAX_WORDS = 200;
 
   /** Common texts for missing numbers. */
@@ -32,8 +30,8 @@ public record ColumnEncoding(String name, NumberStyle style, Map<String, Integer
   }
 
   /** Creates a column of numbers. */
-  static ColumnEncoding ofNumbers(String name, NumberStyle style) {
-    return new ColumnEncoding(name, style, Map.of());
+  static ColumnEncoding ofNumbers(String name) {
+    return new ColumnEncoding(name, Map.of());
   }
 
   /** Creates a column of texts, encoded by the most frequent words in {@code cells}. */
@@ -50,7 +48,7 @@ public record ColumnEncoding(String name, NumberStyle style, Map<String, Integer
             .toList();
     Map<String, Integer> places = new HashMap<>();
     frequent.forEach(word -> places.put(word, places.size()));
-    return new ColumnEncoding(name, NumberStyle.POINT, places);
+    return new ColumnEncoding(name, places);
   }
 
   private static List<String> words(String cell) {
@@ -73,7 +71,7 @@ public record ColumnEncoding(String name, NumberStyle style, Map<String, Integer
   }
 
   /**
-   * Writes the features of {@code cell}.
+   * Writes the features of {@code cell}. A number is in Java's notation.
    *
    * @throws IllegalArgumentException if the column has numbers and {@code cell} is not a finite one
    */
@@ -87,12 +85,19 @@ public record ColumnEncoding(String name, NumberStyle style, Map<String, Integer
       }
       return;
     }
-    OptionalDouble value = style.parse(cell);
-    if (value.isEmpty() || !Float.isFinite((float) value.getAsDouble())) {
-      String shown = cell.length() > 20 ? cell.substring(0, 20) + "..." : cell;
-      throw new IllegalArgumentException(
-          "column " + name + " must have a finite number, was \"" + shown + "\"");
+    try {
+      features[at] = (float) Double.parseDouble(cell);
+    } catch (NumberFormatException _) {
+      throw notANumber(cell);
     }
-    features[at] = (float) value.getAsDouble();
+    if (!Float.isFinite(features[at])) {
+      throw notANumber(cell);
+    }
+  }
+
+  IllegalArgumentException notANumber(String cell) {
+    String shown = cell.length() > 20 ? cell.substring(0, 20) + "..." : cell;
+    return new IllegalArgumentException(
+        "column " + name + " must have a finite number, was \"" + shown + "\"");
   }
 }

@@ -1,5 +1,6 @@
 package io.quorate.examples.tabular;
 
+import io.quorate.replication.data.CsvTable;
 import java.util.List;
 
 /**
@@ -49,7 +50,7 @@ public record Table(
 
   /** As {@link #features(String)}, without the scaling. */
   public float[] unscaled(String text) {
-    return unscaled(columns, text.isEmpty() ? List.of() : CsvFile.cells(text));
+    return unscaled(columns, text.isEmpty() ? List.of() : CsvTable.cellsOf(text));
   }
 
   /** The features of {@code cells}, one for each of {@code columns}. */

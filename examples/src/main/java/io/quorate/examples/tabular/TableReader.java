@@ -1,5 +1,7 @@
 package io.quorate.examples.tabular;
 
+import io.quorate.replication.data.CsvTable;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -12,21 +14,37 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Reads a {@link Table} from a {@link CsvFile}: finds out whether there is a header, which column
- * has the labels and what the others are.
+ * Makes a {@link Table} of a {@link CsvTable}: chooses the column with the labels, encodes the
+ * others, and holds out a fifth of the rows.
  */
 public final class TableReader {
   private static final int MAX_LABELS = 10_000;
   private static final int FIFTH = 5;
 
   private final Path file;
-  private final List<CsvFile.Line> rows;
-  private final CsvTableLayout layout;
+  private final CsvTable csv;
+  private final List<CsvTable.Line> rows;
+  private final int labelAt;
 
-  private TableReader(CsvFile csv, Optional<String> label) {
-    this.file = csv.file();
-    this.layout = CsvTableLayout.of(csv, label);
-    this.rows = layout.rows();
+  private TableReader(Path file, CsvTable csv, Optional<String> label) {
+    this.file = file;
+    this.csv = csv;
+    this.rows = csv.rows();
+    if (csv.names().isEmpty()) {
+      throw new TableException(file + ": line 1: empty: expected a table");
+    }
+    if (csv.names().size() < 2) {
+      throw at(
+          csv.header().orElseGet(rows::getFirst),
+          "expected a label and at least one number or text, separated by commas, semicolons or"
+              + " tabs");
+    }
+    this.labelAt = label.isPresent() ? csv.names().indexOf(label.get()) : LabelColumn.of(csv);
+    if (labelAt < 0) {
+      throw new TableException(
+          file + ": no column " + label.get() + " for labels; there are "
+              + String.join(", ", csv.names()));
+    }
   }
 
   /**
@@ -41,17 +59,11 @@ public final class TableReader {
 
   /** As {@link #read(Path)}; the column called {@code label} has the labels, if one is given. */
   public static Table read(Path file, Optional<String> label) {
-    CsvFile csv = CsvFile.read(file);
-    if (csv.lines().isEmpty()) {
-      throw new TableException(file + ": line 1: empty: expected a table");
+    try {
+      return new TableReader(file, CsvTable.read(file), label).table();
+    } catch (IOException e) {
+      throw new TableException(e.getMessage());
     }
-    if (csv.lines().get(0).cells().size() < 2) {
-      throw new TableException(
-          file + ": line " + csv.lines().get(0).number()
-              + ": expected a label and at least one number or text, separated by commas,"
-              + " semicolons or tabs");
-    }
-    return new TableReader(csv, label).table();
   }
 
   private Table table() {
@@ -60,18 +72,22 @@ public final class TableReader {
     }
     List<String> labels = labels();
     boolean sorted = isSorted(labels);
-    List<CsvFile.Line> learned = new ArrayList<>();
-    List<CsvFile.Line> heldOut = new ArrayList<>();
+    List<CsvTable.Line> learned = new ArrayList<>();
+    List<CsvTable.Line> heldOut = new ArrayList<>();
     int last = (int) (rows.size() * 4L / FIFTH);
     for (int i = 0; i < rows.size(); i++) {
       boolean held = sorted ? i % FIFTH == FIFTH - 1 : i >= last;
       (held ? heldOut : learned).add(rows.get(i));
     }
-    List<ColumnEncoding> columns = layout.columns(learned);
-    requireNumbers(columns);
+    List<ColumnEncoding> columns = new ArrayList<>();
+    for (int i = 0; i < csv.names().size(); i++) {
+      if (i != labelAt) {
+        columns.add(csv.hasNumbers(i) ? numbers(i) : texts(i, learned));
+      }
+    }
     Scaling scaling = Scaling.of(learned.stream().map(line -> unscaled(columns, line)).toList());
     return new Table(
-        layout.labelName(),
+        labelName(),
         columns,
         labels,
         scaling,
@@ -80,33 +96,54 @@ public final class TableReader {
   }
 
   /** Refuses rows that lack a number; says how many there are. */
-  private void requireNumbers(List<ColumnEncoding> columns) {
-    for (int i = 0; i < columns.size(); i++) {
-      int at = i;
-      List<CsvFile.Line> without =
-          rows.stream().filter(row -> columns.get(at).lacks(layout.others(row).get(at))).toList();
-      if (!without.isEmpty()) {
-        throw at(
-            without.get(0),
-            "column " + columns.get(i).name() + " must have a finite number, was \""
-                + layout.others(without.get(0)).get(i) + "\", as in " + without.size() + " of "
-                + rows.size() + " rows: write numbers there, or leave out the rows or the column");
-      }
+  private ColumnEncoding numbers(int i) {
+    ColumnEncoding column = ColumnEncoding.ofNumbers(csv.names().get(i));
+    List<CsvTable.Line> without =
+        rows.stream().filter(row -> column.lacks(row.cells().get(i))).toList();
+    if (!without.isEmpty()) {
+      throw at(
+          without.getFirst(),
+          column.notANumber(without.getFirst().cells().get(i)).getMessage() + ", as in "
+              + without.size() + " of " + rows.size()
+              + " rows: write numbers there, or leave out the rows or the column");
     }
+    return column;
+  }
+
+  /** Refuses a column such as one of dates, whose cells mostly have no letter. */
+  private ColumnEncoding texts(int i, List<CsvTable.Line> learned) {
+    List<String> cells = learned.stream().map(line -> line.cells().get(i)).toList();
+    long wordless =
+        cells.stream().filter(cell -> cell.chars().noneMatch(Character::isLetter)).count();
+    if (2 * wordless > cells.size()) {
+      throw at(
+          rows.getFirst(),
+          "column " + csv.names().get(i) + " has neither numbers nor text: \""
+              + rows.getFirst().cells().get(i) + "\"; write numbers, or leave the column out");
+    }
+    return ColumnEncoding.ofTexts(csv.names().get(i), cells);
+  }
+
+  private String labelName() {
+    return csv.names().get(labelAt);
+  }
+
+  private String labelOf(CsvTable.Line line) {
+    return line.cells().get(labelAt);
   }
 
   private List<String> labels() {
     TreeMap<String, Integer> known = new TreeMap<>();
-    for (CsvFile.Line row : rows) {
-      String label = layout.label(row);
+    for (CsvTable.Line row : rows) {
+      String label = labelOf(row);
       if (label.isEmpty()) {
-        throw at(row, "no label in column " + layout.labelName());
+        throw at(row, "no label in column " + labelName());
       }
       known.merge(label, 1, Integer::sum);
     }
     if (known.size() < 2 || known.size() > MAX_LABELS) {
       throw new TableException(
-          file + ": needs 2 to " + MAX_LABELS + " labels in column " + layout.labelName() + ", has "
+          file + ": needs 2 to " + MAX_LABELS + " labels in column " + labelName() + ", has "
               + known.size());
     }
     requireAlike(known);
@@ -124,12 +161,12 @@ public final class TableReader {
       if (other != null && isRare(known.get(label), known.get(other))) {
         String rare = known.get(label) < known.get(other) ? label : other;
         throw at(
-            rows.stream().filter(row -> layout.label(row).equals(rare)).findFirst().orElseThrow(),
+            rows.stream().filter(row -> labelOf(row).equals(rare)).findFirst().orElseThrow(),
             "\"" + label + "\" and \"" + other + "\" are different labels: spell them the same");
       }
     }
-    CsvFile.Line last = rows.get(rows.size() - 1);
-    String label = layout.label(last);
+    CsvTable.Line last = rows.get(rows.size() - 1);
+    String label = labelOf(last);
     if (known.size() > 2
         && known.get(label) == 1
         && known.entrySet().stream().allMatch(e -> e.getKey().equals(label) || e.getValue() > 3)) {
@@ -150,9 +187,9 @@ public final class TableReader {
     Map<String, Integer> counts = new HashMap<>();
     int changes = 0;
     for (int i = 0; i < rows.size(); i++) {
-      String label = layout.label(rows.get(i));
+      String label = labelOf(rows.get(i));
       counts.merge(label, 1, Integer::sum);
-      changes += i > 0 && !label.equals(layout.label(rows.get(i - 1))) ? 1 : 0;
+      changes += i > 0 && !label.equals(labelOf(rows.get(i - 1))) ? 1 : 0;
     }
     double same =
         counts.values().stream()
@@ -161,20 +198,39 @@ public final class TableReader {
     return rows.size() > 2 * labels.size() && changes < (1 - same) * rows.size() / 2;
   }
 
-  private float[] unscaled(List<ColumnEncoding> columns, CsvFile.Line line) {
+  private float[] unscaled(List<ColumnEncoding> columns, CsvTable.Line line) {
     try {
-      return Table.unscaled(columns, layout.others(line));
+      return Table.unscaled(columns, inputs(columns, line));
     } catch (IllegalArgumentException e) {
       throw at(line, e.getMessage());
     }
   }
 
+  /** The cells except the label, with their numbers in Java's notation. */
+  private List<String> inputs(List<ColumnEncoding> columns, CsvTable.Line line) {
+    List<String> cells = new ArrayList<>();
+    for (int i = 0; i < line.cells().size(); i++) {
+      if (i != labelAt) {
+        ColumnEncoding column = columns.get(cells.size());
+        cells.add(column.isText() ? line.cells().get(i) : number(column, line, i));
+      }
+    }
+    return cells;
+  }
+
+  private String number(ColumnEncoding column, CsvTable.Line line, int i) {
+    double value = csv.number(line, i).orElseThrow(() -> column.notANumber(line.cells().get(i)));
+    return value == (long) value ? Long.toString((long) value) : Double.toString(value);
+  }
+
+  /** Computes the features first, which names a line with a bad number. */
   private Row row(
-      CsvFile.Line line, List<ColumnEncoding> columns, List<String> labels, Scaling scaling) {
+      CsvTable.Line line, List<ColumnEncoding> columns, List<String> labels, Scaling scaling) {
+    float[] features = scaling.apply(unscaled(columns, line));
     return new Row(
-        String.join(",", layout.others(line).stream().map(TableReader::quoted).toList()),
-        Collections.binarySearch(labels, layout.label(line)),
-        scaling.apply(unscaled(columns, line)));
+        String.join(",", inputs(columns, line).stream().map(TableReader::quoted).toList()),
+        Collections.binarySearch(labels, labelOf(line)),
+        features);
   }
 
   private static String quoted(String cell) {
@@ -183,7 +239,7 @@ public final class TableReader {
         : '"' + cell.replace("\"", "\"\"") + '"';
   }
 
-  private TableException at(CsvFile.Line line, String problem) {
+  private TableException at(CsvTable.Line line, String problem) {
     return new TableException(file + ": line " + line.number() + ": " + problem);
   }
 }

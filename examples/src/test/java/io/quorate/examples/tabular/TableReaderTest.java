@@ -121,6 +121,7 @@ class TableReaderTest {
         arguments("thousands with commas", PLAIN.replace("1900", "\"1,900\""), UTF_8),
         arguments("thousands with spaces", PLAIN.replace("1900", "1\u00a0900"), UTF_8),
         arguments("decimal commas in quotes", quoted(commas).replace(';', ','), UTF_8),
+        arguments("percentages", PLAIN.replace("1.5,", "150%,"), UTF_8),
         arguments("tabs", PLAIN.replace(',', '\t'), UTF_8),
         arguments("tabs in UTF-16", "\ufeff" + PLAIN.replace(',', '\t'), UTF_16LE),
         arguments("UTF-16 without a mark", PLAIN, UTF_16BE),
@@ -232,8 +233,8 @@ class TableReaderTest {
   @CsvSource(
       delimiter = '#',
       value = {
-        "'k;x|a;1.234|b;2.345|a;3.456|b;4.567|a;5.678'#may have thousands or three decimals",
-        "'k;x|a;1,5|b;2.5|a;3|b;4|a;5'#decimal points (2.5) and with decimal commas (1,5)",
+        "'k;x|a;1.234|b;2.345|a;3.456|b;4.567|a;5.678'#line 2: the mark in \"1.234\" may separate decimals or thousands",
+        "'k;x|a;1,5|b;2.5|a;3,125|b;4|a;5'#line 4: the mark in \"3,125\" may separate",
         "'k,x|a,1-2-24|b,1-3-24|a,1-2-24|b,1-9-24|a,1-2-24'#neither numbers nor text",
       })
   void what_can_be_read_in_two_ways_is_not_guessed(String text, String problem) throws Exception {

@@ -1,24 +1,15 @@
 package io.quorate.examples.digits;
 
 import io.quorate.parquet.ParquetFormat;
-import io.quorate.replication.data.BrokenExampleException;
-import io.quorate.replication.data.DataFolder;
 import io.quorate.replication.data.ExampleFormat;
-import io.quorate.replication.data.ExampleReader;
-import io.quorate.replication.data.FilePosition;
-import io.quorate.replication.data.IndexedFormat;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.SplittableRandom;
-import java.util.zip.GZIPInputStream;
 
 /**
  * Images of digits, 28 x 28 pixels each.
@@ -41,31 +32,16 @@ record DigitImages(List<float[]> pixels, List<Integer> labels) {
    * as {@code 7,0,0,255,...}, perhaps with a header and gzip. Pixels range from 0 to 255.
    */
   static DigitImages read(Path file) throws IOException {
+    ExampleFormat<DigitImages> format = ExampleFormat.csvOfNumbers(DigitImages::parse);
     if (file.toString().endsWith(".parquet")) {
-      ParquetFormat<DigitImages> format =
+      format =
           ParquetFormat.of(
               List.of("digit", "pixels"), row -> one(row.number("digit"), row.floats("pixels")));
-      String name = file.getFileName().toString();
-      try (IndexedFormat.Reader<DigitImages> rows = format.read(DataFolder.of(file), name, 0)) {
-        return all(file, rows);
-      }
     }
-    try (InputStream bytes = Files.newInputStream(file);
-        InputStream text = file.toString().endsWith(".gz") ? new GZIPInputStream(bytes) : bytes) {
-      return all(
-          file, ExampleFormat.csvOfNumbers(DigitImages::parse).open(text, FilePosition.BEGIN));
-    }
-  }
-
-  private static DigitImages all(Path file, ExampleReader<DigitImages> rows) throws IOException {
     DigitImages digits = new DigitImages(new ArrayList<>(), new ArrayList<>());
-    try {
-      for (Optional<DigitImages> row = rows.next(); row.isPresent(); row = rows.next()) {
-        digits.pixels.addAll(row.get().pixels);
-        digits.labels.addAll(row.get().labels);
-      }
-    } catch (BrokenExampleException e) {
-      throw new IOException(file + ": line " + e.line() + ": " + e.getMessage(), e);
+    for (DigitImages row : format.readAll(file)) {
+      digits.pixels.addAll(row.pixels);
+      digits.labels.addAll(row.labels);
     }
     return digits;
   }

@@ -1,5 +1,8 @@
 package io.quorate.replication.data;
 
+import static io.quorate.replication.data.CsvNumbers.bare;
+import static io.quorate.replication.data.CsvNumbers.isNumber;
+
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -19,10 +22,9 @@ import java.util.stream.IntStream;
  * @param header true if the first row of the table has names and no data; only tables of numbers
  *     may lack it
  * @param repeats true if a later row that equals the header cannot be data
- * @param decimalMarks the marks that are known to separate decimals, not thousands
+ * @param numbers the notation of the numbers
  */
-record CsvDialect(
-    char separator, int titles, boolean header, boolean repeats, String decimalMarks) {
+record CsvDialect(char separator, int titles, boolean header, boolean repeats, CsvNumbers numbers) {
   /** The bytes at the beginning of a file that are examined, unless its rows are very long. */
   static final int SAMPLE_BYTES = 1 << 16;
 
@@ -32,15 +34,9 @@ record CsvDialect(
   /** In the order of preference: the cells of a file with semicolons often contain commas. */
   static final String SEPARATORS = "\t;|,";
 
-  private static final Pattern NUMBER =
-      Pattern.compile("[+-]?(\\d++([.,]\\d*+)?|[.,]\\d++)([eE][+-]?\\d++)?");
-
   /** The texts that R, pandas, spreadsheets and databases write for a missing number. */
   private static final List<String> MISSING =
       List.of("", "na", "n/a", "#n/a", "nan", "null", "none");
-
-  /** A number whose mark may separate thousands. */
-  private static final Pattern AMBIGUOUS = Pattern.compile("[+-]?[1-9]\\d{0,2}[.,]\\d{3}");
 
   /** A row that begins with the label that spreadsheets give to sums. */
   private static final Pattern SUM =
@@ -75,7 +71,11 @@ record CsvDialect(
         boolean header = named || fractions || (numbered && width > 2);
         best =
             new CsvDialect(
-                separator, titles, header, !numbered || fractions, decimalMarks(table, separator));
+                separator,
+                titles,
+                header,
+                !numbered || fractions,
+                new CsvNumbers(table, separator));
       }
     }
     return Objects.requireNonNull(best, "separators");
@@ -128,15 +128,15 @@ record CsvDialect(
 
   /** Returns whether the row begins with a name, or continues with names or column numbers. */
   private static boolean isHeader(List<String> row) {
-    List<String> rest = texts(row.subList(1, row.size())).stream().map(CsvDialect::bare).toList();
+    List<String> rest = texts(row.subList(1, row.size())).stream().map(CsvNumbers::bare).toList();
     boolean counts = isCount(rest, 0) || isCount(rest, 1);
     boolean named = !isMissing(bare(row.get(0)));
     return !isNumber(row.get(0))
-        && (named || counts || rest.stream().noneMatch(CsvDialect::isNumber));
+        && (named || counts || rest.stream().noneMatch(CsvNumbers::isNumber));
   }
 
   /** Returns whether the cells count from {@code first} on, as pandas names unnamed columns. */
-  private static boolean isCount(List<String> cells, int first) {
+  static boolean isCount(List<String> cells, int first) {
     return IntStream.range(0, cells.size())
         .allMatch(i -> bare(cells.get(i)).equals(Integer.toString(first + i)));
   }
@@ -154,58 +154,8 @@ record CsvDialect(
     return isMissing(bare(cell)) || (isNumber(cell) && !bare(cell).matches("[+-]?\\d+"));
   }
 
-  /** Spreadsheets use semicolons where a point separates thousands, so a point needs evidence. */
-  private static String decimalMarks(List<List<String>> table, char separator) {
-    if (hasMark(table, '.')) {
-      return ".";
-    } else if (hasMark(table, ',')) {
-      return ",";
-    }
-    return separator == ';' ? "" : ".";
-  }
-
-  private static boolean hasMark(List<List<String>> rows, char mark) {
-    return rows.stream()
-        .flatMap(List::stream)
-        .anyMatch(cell ->
-            cell.indexOf(mark) >= 0 && isNumber(cell) && !AMBIGUOUS.matcher(bare(cell)).matches());
-  }
-
-  boolean hasDecimalPoints() {
-    return decimalMarks.equals(".");
-  }
-
   static boolean isMissing(String text) {
     return MISSING.contains(text.toLowerCase(Locale.ROOT));
-  }
-
-  static boolean isNumber(String cell) {
-    return NUMBER.matcher(bare(cell)).matches();
-  }
-
-  /** The cell without blanks around it, and without quotes that followed a blank. */
-  private static String bare(String cell) {
-    String text = cell.strip();
-    boolean quoted = text.length() > 1 && text.startsWith("\"") && text.endsWith("\"");
-    return quoted ? text.substring(1, text.length() - 1).strip() : text;
-  }
-
-  /**
-   * A number with a decimal point instead of a comma; any other cell without the blanks around it.
-   *
-   * @throws IllegalArgumentException if the mark may separate thousands
-   */
-  String normalize(String cell) {
-    String text = bare(cell);
-    boolean comma = text.indexOf(',') >= 0;
-    if (!decimalMarks.contains(comma ? "," : ".") && AMBIGUOUS.matcher(text).matches()) {
-      throw new IllegalArgumentException(
-          "the mark in \""
-              + text
-              + "\" may separate decimals or thousands: save the file with commas between the"
-              + " cells, with decimal points, and without marks for thousands");
-    }
-    return comma && isNumber(text) ? text.replace(',', '.') : text;
   }
 
   /** Opens a reader at {@code start}, whose parser is made for the file's dialect and header. */
@@ -290,7 +240,7 @@ record CsvDialect(
   }
 
   /** A format of tables whose dialect is detected. */
-  interface Table<E> extends ExampleFormat<E> {
+  interface Table<E> extends TextFormat<E> {
     /** The separators that a file may have. */
     String separators();
 

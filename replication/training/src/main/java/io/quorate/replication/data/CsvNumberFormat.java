@@ -22,7 +22,9 @@ record CsvNumberFormat<E>(Parser<List<String>, E> parser) implements CsvDialect.
       while (cells.size() > 1 && cells.get(cells.size() - 1).isBlank()) {
         cells.remove(cells.size() - 1);
       }
-      cells.replaceAll(dialect::normalize);
+      for (int i = 0; i < cells.size(); i++) {
+        cells.set(i, dialect.numbers().normalize(cells.get(i), i));
+      }
       return parser.parse(Collections.unmodifiableList(cells));
     };
   }

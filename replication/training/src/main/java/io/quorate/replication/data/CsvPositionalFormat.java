@@ -5,7 +5,7 @@ import java.io.InputStream;
 
 /** A format of rows whose cells are identified by their position. */
 record CsvPositionalFormat<E>(char separator, boolean header, Parser<String, E> parser)
-    implements ExampleFormat<E> {
+    implements TextFormat<E> {
   @Override
   public ExampleReader<E> open(InputStream bytes, FilePosition start) throws IOException {
     LineReader<E> reader = reader(bytes, start);

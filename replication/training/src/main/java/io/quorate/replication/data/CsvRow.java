@@ -26,9 +26,12 @@ public final class CsvRow {
   }
 
   /**
-   * The number in {@code column}, with a decimal point or comma. A number such as {@code 1,234} is
-   * refused unless other numbers at the beginning of the file have a decimal comma. In a file with
-   * semicolons, {@code 1.234} likewise needs other numbers with a decimal point.
+   * The number in {@code column}, with a decimal point or comma, and perhaps with separators for
+   * thousands. A percentage is a fraction: {@code 12%} is 0.12.
+   *
+   * <p>The mark in {@code 1,234} may separate decimals or thousands. The other numbers in the first
+   * 64 KiB of the file decide, and those of the same column take precedence. If they do not show
+   * their decimal mark, the number is refused. So is {@code 1.234} in a file with semicolons.
    *
    * @throws IllegalArgumentException if the cell is empty or not a number, or the file has no such
    *     column
@@ -61,18 +64,17 @@ public final class CsvRow {
 
   /** NaN unless the cell has the usual form, and its mark is unambiguous. */
   private double plainNumber(String column) {
-    return dialect.hasDecimalPoints() ? cells.plainNumber(columns.indexOf(column)) : Double.NaN;
+    int index = columns.indexOf(column);
+    return dialect.numbers().hasDecimalPoints(index) ? cells.plainNumber(index) : Double.NaN;
   }
 
   private OptionalDouble otherNumber(String column) {
-    String text = dialect.normalize(text(column));
-    if (CsvDialect.isMissing(text)) {
-      return OptionalDouble.empty();
-    }
-    if (!CsvDialect.isNumber(text)) {
+    String text = CsvNumbers.bare(text(column));
+    OptionalDouble number = dialect.numbers().parse(text, columns.indexOf(column));
+    if (number.isEmpty() && !CsvDialect.isMissing(text)) {
       throw new IllegalArgumentException(
           "column " + column + " must be a number, was " + Text.quote(text));
     }
-    return OptionalDouble.of(Double.parseDouble(text));
+    return number;
   }
 }

@@ -8,7 +8,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Keeps small gzip files decompressed, so that a seek need not start at their first byte.
+ * Keeps small files in gzip or UTF-16 decoded, so that a seek need not start at their first byte.
  * Thread-safe.
  */
 final class DecompressedFileCache {

@@ -7,6 +7,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.charset.Charset;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.FileSystemLoopException;
@@ -26,6 +27,9 @@ import java.util.zip.ZipException;
 /** Opens files of examples, compressed with gzip or not, and counts their examples. */
 final class ExampleFileOpener<E> {
   private static final int MAX_HEADS = 256;
+
+  /** Each seek converts such a file from its start. */
+  private static final long MAX_UTF16_BYTES = 64 << 20;
 
   private final DataFolder folder;
   private final ExampleFormat<E> format;
@@ -151,21 +155,25 @@ final class ExampleFileOpener<E> {
         "files of examples in " + folder, () -> TableFiles.select(folder.files(), any -> true));
   }
 
-  /** Reads {@code file} from {@code offset} on, decompressed if necessary. */
+  /**
+   * Reads {@code file} from {@code offset} on, which counts {@linkplain #decoded decoded} bytes.
+   */
   InputStream unpacked(String file, long offset) throws IOException {
     InputStream raw = new BufferedInputStream(folder.open(file, 0));
     try {
-      raw.mark(2);
-      boolean packed = (raw.read() << 8 | raw.read()) == GzipInput.MAGIC;
-      raw.reset();
-      if (packed) {
+      boolean packed = isGzip(raw);
+      boolean wide = !packed && utf16Of(raw, format).isPresent();
+      if (wide && folder.bytes(file) > MAX_UTF16_BYTES) {
+        throw new IOException("the file is text in UTF-16, and exceeds 64 MiB: save it in UTF-8");
+      }
+      if (packed || wide) {
         Optional<InputStream> kept =
             offset == 0 ? Optional.empty() : unpackedFiles.open(file, offset, head(file));
         if (kept.isPresent()) {
           raw.close();
           return kept.get();
         }
-        InputStream all = new GzipInput(raw);
+        InputStream all = decoded(raw, format);
         all.skipNBytes(offset);
         return all;
       }
@@ -178,6 +186,28 @@ final class ExampleFileOpener<E> {
     }
     raw.close();
     return folder.open(file, offset);
+  }
+
+  /**
+   * The content of {@code raw}, which supports marks: decompressed and, if it is text, in UTF-8.
+   */
+  static InputStream decoded(InputStream raw, ExampleFormat<?> format) throws IOException {
+    InputStream bytes = isGzip(raw) ? new BufferedInputStream(new GzipInput(raw)) : raw;
+    Optional<Charset> wide = utf16Of(bytes, format);
+    return wide.isPresent() ? new Utf16Input(bytes, wide.get()) : bytes;
+  }
+
+  private static boolean isGzip(InputStream raw) throws IOException {
+    raw.mark(2);
+    boolean packed = (raw.read() << 8 | raw.read()) == GzipInput.MAGIC;
+    raw.reset();
+    return packed;
+  }
+
+  /** A user's own format gets its bytes unchanged, since they may only resemble UTF-16. */
+  private static Optional<Charset> utf16Of(InputStream bytes, ExampleFormat<?> format)
+      throws IOException {
+    return format instanceof TextFormat ? Utf16Input.charsetOf(bytes) : Optional.empty();
   }
 
   /**
@@ -308,15 +338,13 @@ final class ExampleFileOpener<E> {
 
   /** Adds the file and the line to {@code problem}. */
   private static IOException named(String file, FilePosition at, IOException problem) {
+    return new IOException(file + " from line " + at.line() + " on: " + describe(problem), problem);
+  }
+
+  /** A description of a problem with the content of a file. */
+  static String describe(IOException problem) {
     boolean damaged = problem instanceof EOFException || problem instanceof ZipException;
-    return new IOException(
-        file
-            + " from line "
-            + at.line()
-            + " on: "
-            + (damaged ? "damaged gzip: " : "")
-            + reason(problem),
-        problem);
+    return (damaged ? "damaged gzip: " : "") + reason(problem);
   }
 
   /**

@@ -2,11 +2,15 @@ package io.quorate.replication.data;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
  * The format of examples in files. A pure function of the bytes, so that every worker finds the
- * same examples. Files compressed with gzip are decompressed first.
+ * same examples. Files compressed with gzip are decompressed first. For the formats of this
+ * interface, files in UTF-16 are converted to UTF-8. {@link FileBatches} refuses such a file if it
+ * is uncompressed and exceeds 64 MiB, because each seek converts it from its start.
  */
 public interface ExampleFormat<E> {
   /**
@@ -39,9 +43,22 @@ public interface ExampleFormat<E> {
     return open(bytes, start);
   }
 
+  /**
+   * Reads all examples of one file into memory, in their order and on the calling thread.
+   *
+   * @throws IOException if the file cannot be read or has a broken line; names file and line
+   * @since 0.5.0
+   */
+  default List<E> readAll(Path file) throws IOException {
+    List<E> examples = new ArrayList<>();
+    WholeFileReader.read(file, this, (example, _) -> examples.add(example));
+    return examples;
+  }
+
   /** An example on each line of UTF-8, such as JSON. Blank lines are skipped. */
   static <E> ExampleFormat<E> lines(Parser<String, E> parser) {
-    return (bytes, start) -> new LineReader<>(bytes, start, parser);
+    TextFormat<E> format = (bytes, start) -> new LineReader<>(bytes, start, parser);
+    return format;
   }
 
   /**
@@ -79,8 +96,9 @@ public interface ExampleFormat<E> {
 
   /**
    * Rows of numbers with any separator of {@link #csvByName(Parser)}. A header is optional, and is
-   * skipped. The parser gets numbers with a decimal point, and no empty cells at the end of a row.
-   * A first row {@code 0,1,2} is pandas' header; {@code 0,1} is one only above fractions.
+   * skipped. The parser gets numbers with a decimal point and without separators for thousands, and
+   * no empty cells at the end of a row. Percentages stay as they are. A first row {@code 0,1,2} is
+   * pandas' header; {@code 0,1} is one only above fractions.
    */
   static <E> ExampleFormat<E> csvOfNumbers(Parser<List<String>, E> parser) {
     return new CsvNumberFormat<>(parser);
@@ -88,7 +106,7 @@ public interface ExampleFormat<E> {
 
   /**
    * All rows below the titles, including a header, of the files that {@link #csvByName(Parser)}
-   * reads. For programs that find out themselves what the columns mean.
+   * reads. {@link CsvTable} also finds the header and the numbers of such a file.
    */
   static ExampleFormat<CsvLine> csvLines() {
     return new CsvLineFormat();

@@ -56,9 +56,9 @@ public final class KeyedFiles {
   private KeyedFiles() {}
 
   /**
-   * Copies all examples of {@code folder} unchanged into {@code count} files called {@code
-   * part-00000} and so on. Each output file begins with the text before the first example of an
-   * input file, such as column names.
+   * Copies all examples of {@code folder}, with their text unchanged, into {@code count} files
+   * called {@code part-00000} and so on. Each output file begins with the text before the first
+   * example of an input file, such as column names.
    *
    * @param key returns the key of an example; equal strings are equal keys
    * @param directory in {@code environment.storage()}, to be read with {@link DataFolder#in}; must

@@ -143,7 +143,8 @@ record PathFolder(Path root) implements DataFolder {
   public InputStream open(String file, long from) throws IOException {
     SeekableByteChannel channel = Files.newByteChannel(path(file));
     try {
-      return Channels.newInputStream(channel.position(from));
+      // A pipe has no position.
+      return Channels.newInputStream(from == 0 ? channel : channel.position(from));
     } catch (IOException | RuntimeException e) {
       channel.close();
       throw e;

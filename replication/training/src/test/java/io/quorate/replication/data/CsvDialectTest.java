@@ -56,7 +56,7 @@ class CsvDialectTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"name;price\na;2,125\n", "name;price\na;1,5\nb;2.125\n"})
+  @ValueSource(strings = {"name;price\na;2,125\n", "name;price\na;2.125\n"})
   void a_mark_that_may_separate_thousands_is_refused(String file) {
     assertThatThrownBy(() -> read(file, FilePosition.BEGIN))
         .hasMessageContaining("decimals or thousands");

@@ -147,8 +147,8 @@ class DataInputTest {
     files.put("bzip2", utf8("BZh91AY&SY"));
     files.put("xz", new byte[] {(byte) 0xfd, '7', 'z', 'X', 'Z', 0, 0});
     files.put("a zip archive or a workbook", utf8("PK\u0003\u0004"));
-    files.put("UTF-16", "name,age\n".getBytes(StandardCharsets.UTF_16));
-    files.put("zero bytes", "name,age\n".getBytes(StandardCharsets.UTF_16LE));
+    files.put("UTF-32", new byte[] {(byte) 0xff, (byte) 0xfe, 0, 0, 'a', 0, 0, 0});
+    files.put("zero bytes", utf8("name,\0\0age\n"));
     files.put("tar archive", utf8("part.csv" + "\0".repeat(249) + "ustar\0"));
 
     files.forEach((kind, bytes) -> assertRefused(bytes, ROWS, kind));

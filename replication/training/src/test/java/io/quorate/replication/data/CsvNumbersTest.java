@@ -1,0 +1,74 @@
+package io.quorate.replication.data;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Numbers as spreadsheets format them. A slash stands for a line end. */
+class CsvNumbersTest {
+  private static final ExampleFormat<Double> X = ExampleFormat.csvByName(row -> row.number("x"));
+
+  @TempDir Path directory;
+
+  private <E> List<E> read(String text, ExampleFormat<E> format) throws IOException {
+    byte[] bytes = text.replace('/', '\n').getBytes(UTF_8);
+    return format.readAll(Files.write(directory.resolve("table.csv"), bytes));
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = ':',
+      quoteCharacter = '`',
+      value = {
+        "k,x/a,\"1,234.5\" : 1234.5",
+        "k;x/a;1.234,5 : 1234.5",
+        "k;x/a;-1.234.567 : -1234567",
+        "k;x/a;1'234.5 : 1234.5",
+        "k;x/a;1\u202f234,567 : 1234.567",
+        "k,x/a,\u22122.5 : -2.5",
+        "k,x/a,12.5% : 0.125",
+        "k;x/a;12,5\u00a0% : 0.125",
+        // The column decides.
+        "k;x/a;1,5/b;2.125 : 2125",
+        "k,x/a,\"1,234,567\"/b,\"2,125\" : 2125",
+        "k;x/0.5;1,5/0.5;2.125 : 2125",
+        "k;x/0,5;1.5/0,5;2.125 : 2.125",
+        // The other columns decide.
+        "k;x/12,5%;2.125 : 2125",
+        "k\tx/1.234.567\t2.125 : 2125",
+        "k,x/0.5,\"2,125\" : 2125",
+        "k,x/192.168.100.200,2.125 : 2.125"
+      })
+  void the_last_number_has_its_value(String file, double expected) throws IOException {
+    assertThat(read(file, X).getLast()).isEqualTo(expected);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"k,x/a,\"2,125\"", "k,x/\"1,2\",2.125", "k;x/a;1.5/b;1,5/c;2,125"})
+  void a_mark_without_clear_evidence_is_refused(String file) {
+    assertThatThrownBy(() -> read(file, X)).hasMessageContaining("decimals or thousands");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"1,23,456", "1.234.5", "1 23", "1,234.567,890", "%", "12%%"})
+  void a_cell_that_only_resembles_a_number_is_refused(String cell) {
+    assertThatThrownBy(() -> read("k;x/a;" + cell, X))
+        .hasMessageContaining("line 2: column x must be a number");
+  }
+
+  @Test
+  void a_first_row_with_thousands_is_no_header() throws IOException {
+    assertThat(read("1.234,5;7%/2.000;8%", ExampleFormat.csvOfNumbers(cells -> cells)))
+        .containsExactly(List.of("1234.5", "7%"), List.of("2000", "8%"));
+  }
+}
