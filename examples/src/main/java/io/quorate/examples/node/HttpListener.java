@@ -13,7 +13,10 @@ import java.util.concurrent.Executors;
 final class HttpListener implements AutoCloseable {
   private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
 
-  /** The buffers of all connections then take at most a third of the heap. */
+  /**
+   * The buffers of all connections then take at most a third of the heap. The server closes a
+   * further connection before it reads a request, which therefore has no effect.
+   */
   private static final int MAX_CONNECTIONS = Math.clamp(HEAP_BYTES >> 17, 64, 8_192);
 
   private static final int BACKLOG = 1_024;
@@ -27,8 +30,9 @@ final class HttpListener implements AutoCloseable {
     Map.of(
             "jdk.httpserver.maxConnections",
             MAX_CONNECTIONS,
+            // Beyond this number, the server would close connections that it has just answered.
             "sun.net.httpserver.maxIdleConnections",
-            MAX_CONNECTIONS * 3 / 4,
+            Integer.MAX_VALUE,
             "sun.net.httpserver.idleInterval",
             75,
             "sun.net.httpserver.maxReqTime",

@@ -7,8 +7,10 @@ import io.quorate.core.process.Jvm;
 import io.quorate.examples.Main;
 import io.quorate.examples.Ports;
 import java.io.BufferedReader;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.net.SocketException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -18,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,6 +30,10 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class SmallContainerTest {
   private static final int MEMORY_KIB = 256 << 10;
+
+  /** For the heap of 128 MiB that such a container gets. */
+  private static final int MAX_CONNECTIONS = 1_024;
+
   private static final int VALUES = 150;
   private static final byte[] VALUE = new byte[50_000];
 
@@ -52,6 +59,48 @@ class SmallContainerTest {
       assertThat(peakKib(node)).isLessThan(MEMORY_KIB);
     } finally {
       node.destroyForcibly().waitFor();
+    }
+  }
+
+  @Test
+  void at_its_limit_a_node_refuses_new_connections_and_keeps_the_idle_ones() throws Exception {
+    int[] ports = Ports.free(2);
+    Process node = start(ports[0], ports[1]);
+    List<HttpConnection> idle = new ArrayList<>();
+    try (BufferedReader output = node.inputReader()) {
+      assertThat(output.readLine()).startsWith("ready");
+      while (idle.size() <= MAX_CONNECTIONS && connect(ports[1], idle)) {
+        continue;
+      }
+
+      // Some collectors keep a part of the heap for themselves.
+      assertThat(idle.size()).isBetween(MAX_CONNECTIONS * 9 / 10, MAX_CONNECTIONS);
+      for (HttpConnection connection : idle) {
+        assertThat(connection.send("GET", "/no-page", "").status()).isEqualTo(404);
+      }
+
+      idle.removeLast().close();
+      long endNanos = System.nanoTime() + Duration.ofMinutes(1).toNanos();
+      while (!connect(ports[1], idle)) {
+        assertThat(endNanos - System.nanoTime()).as("time left to wait").isPositive();
+      }
+    } finally {
+      node.destroyForcibly().waitFor();
+      for (HttpConnection connection : idle) {
+        connection.close();
+      }
+    }
+  }
+
+  /** Adds a connection that has had an answer. Returns false if the node has closed it instead. */
+  private static boolean connect(int port, List<HttpConnection> idle) throws IOException {
+    HttpConnection connection = new HttpConnection(port);
+    try {
+      connection.send("GET", "/no-page", "");
+      return idle.add(connection);
+    } catch (EOFException | SocketException _) {
+      connection.close();
+      return false;
     }
   }
 
