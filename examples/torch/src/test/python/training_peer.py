@@ -5,6 +5,7 @@ program compiles, prints "ready", and then measures once for each line "STEPS [b
 """
 
 import copy
+import os
 import sys
 import time
 
@@ -33,6 +34,7 @@ def main(name: str, mode: str, *rendezvous: str) -> None:
     batch = [each.pin_memory() if networks.HAS_GPU else each for each in case.batch.values()]
     module: nn.Module = MeanLoss(case)
     if rendezvous:
+        os.environ["GLOO_SOCKET_IFNAME"] = "lo"  # By default, gloo listens on the address of the host name.
         torch.distributed.init_process_group("gloo", f"file://{rendezvous[1]}", rank=int(rendezvous[0]), world_size=2)
         module = nn.parallel.DistributedDataParallel(module, gradient_as_bucket_view=True)
     compiled = torch.compile(module, mode=mode)

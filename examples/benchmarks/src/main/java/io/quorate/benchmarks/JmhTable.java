@@ -29,9 +29,8 @@ public final class JmhTable {
     Collection<RunResult> results = new Runner(options).run();
     System.out.printf(
         Locale.ROOT,
-        "%n%s, %d processors, load %.1f to %.1f%n%n",
-        System.getProperty("java.vm.name") + " " + Runtime.version(),
-        Runtime.getRuntime().availableProcessors(),
+        "%n%s Load %.1f to %.1f.%n%n",
+        System.getProperty("machine", ""),
         Math.min(loadBefore, load()),
         Math.max(loadBefore, load()));
     System.out.println("| benchmark | score | least processor time | median | allocated |");

@@ -21,7 +21,7 @@ import java.util.function.Function;
  * [TABLE...]}. Each product has its own process, and the products take turns in each row of each
  * round. Each table is printed and saved as {@code DIRECTORY/TABLE.md}; {@code
  * DIRECTORY/ratios.svg} shows all tables in the directory. The system property {@code warm-up}
- * replaces the seconds of each warm-up.
+ * replaces the seconds of each warm-up, and {@code machine} is printed above each table.
  */
 public final class SpeedTable {
   private record Cell(SpeedRow row, String product) {}
@@ -52,12 +52,13 @@ public final class SpeedTable {
       String text =
           String.format(
               Locale.ROOT,
-              "`%s`, %s: %d rounds of %s s; %s.%n%n%s",
+              "`%s`, %s: %d rounds of %s s; %s. %s%n%n%s",
               subject.word(),
               LocalDate.now(),
               rounds,
               arguments[1],
               machine,
+              System.getProperty("machine", ""),
               table.markdown());
       System.out.println(text);
       Files.writeString(directory.resolve(subject.word() + ".md"), text);

@@ -2,6 +2,7 @@ package io.quorate.consensus.bench;
 
 import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Iterator;
+import com.alipay.sofa.jraft.JRaftUtils;
 import com.alipay.sofa.jraft.Node;
 import com.alipay.sofa.jraft.RaftGroupService;
 import com.alipay.sofa.jraft.Status;
@@ -13,6 +14,9 @@ import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.ReadOnlyOption;
+import com.alipay.sofa.jraft.rpc.RaftRpcServerFactory;
+import com.alipay.sofa.jraft.rpc.RpcServer;
+import com.alipay.sofa.jraft.rpc.impl.BoltRpcServer;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -71,10 +75,21 @@ final class SofaJRaftPeer implements Peer {
     options.setSnapshotIntervalSecs(0);
     options.setLogUri(at.resolve("log").toString());
     options.setRaftMetaUri(at.resolve("meta").toString());
-    RaftGroupService service =
-        new RaftGroupService("bench", members.listPeers().get(number), options);
+    PeerId self = members.listPeers().get(number);
+    RaftGroupService service = new RaftGroupService("bench", self, options, server(self, options));
     service.start();
     return service;
+  }
+
+  /** The default server with its executors, except that the default listens on all interfaces. */
+  static RpcServer server(PeerId self, NodeOptions options) {
+    RpcServer server =
+        new BoltRpcServer(new com.alipay.remoting.rpc.RpcServer(self.getIp(), self.getPort(), true));
+    RaftRpcServerFactory.addRaftRequestProcessors(
+        server,
+        JRaftUtils.createExecutor("RAFT-RPC-executor-", options.getRaftRpcThreadPoolSize()),
+        JRaftUtils.createExecutor("CLI-RPC-executor-", options.getCliRpcThreadPoolSize()));
+    return server;
   }
 
   @Override

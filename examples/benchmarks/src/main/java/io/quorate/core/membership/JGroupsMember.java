@@ -1,8 +1,7 @@
 package io.quorate.core.membership;
 
-import java.io.IOException;
+import io.quorate.consensus.bench.LoopbackPorts;
 import java.io.PrintStream;
-import java.net.ServerSocket;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
@@ -57,7 +56,7 @@ final class JGroupsMember {
 
   /** The stack of {@code tcp.xml}, restricted to the loopback address and the seed's port. */
   private static ProtocolStackConfigurator stack(int seedPort) throws Exception {
-    int port = freePort();
+    int port = LoopbackPorts.free(1).getFirst();
     System.setProperty("jgroups.bind_addr", "127.0.0.1");
     System.setProperty("jgroups.tcp.port_range", "0");
     System.setProperty(
@@ -70,12 +69,6 @@ final class JGroupsMember {
         .getProperties()
         .putAll(Map.of("bind_addr", "127.0.0.1", "bind_port", "" + port, "diag.enabled", "false"));
     return stack;
-  }
-
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0)) {
-      return socket.getLocalPort();
-    }
   }
 
   /** Views as events. */
