@@ -659,6 +659,11 @@
     <profile>
       <id>benchmarks</id>
       <modules>
+        <module>core/adapters/jackson</module>
+        <module>core/adapters/micrometer</module>
+        <module>core/adapters/opentelemetry</module>
+        <module>core/adapters/spring-boot</module>
+        <module>resilience/adapters/clients</module>
         <module>replication/adapters/parquet</module>
         <module>examples/benchmarks</module>
       </modules>

@@ -59,6 +59,22 @@ public final class FeatureTable {
     rows.put("adam", new OptimizerRow(turns)::adam);
     rows.put("csv", tables::csv);
     rows.put("parquet", tables::parquet);
+    addInterfaces(rows, cluster, directory, turns.times(0.15));
     return rows;
+  }
+
+  /** Many comparisons with short turns. Both sides of each run mostly the same code. */
+  private static void addInterfaces(
+      Map<String, Row> rows, FeatureCluster cluster, Path directory, Turns turns) {
+    BlockingRows blocking = new BlockingRows(cluster, turns);
+    rows.put("await", blocking::waits);
+    rows.put("blocking-lock", blocking::locks);
+    rows.put("blocking-permits", blocking::permits);
+    rows.put("rings", new RingRows(turns.brief())::rings);
+    rows.put("balancers", new BalancerRows(turns)::balancers);
+    rows.put("subscribers", new SubscriberRows(turns)::subscribers);
+    rows.put("outcomes", new OutcomeRows(directory, turns)::outcomes);
+    rows.put("updates", new UpdateRows(cluster, turns)::updates);
+    rows.put("spring-listeners", new SpringListenerRows(directory, turns)::listeners);
   }
 }

@@ -11,6 +11,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 
@@ -21,6 +22,9 @@ import java.util.stream.IntStream;
  * @param seconds the length of a turn
  */
 record Turns(double seconds) {
+  /** The calls between two readings of the clock, in {@link #calling}. */
+  static final int CALLS = 1_024;
+
   private static final int WARM_UPS = 3;
   private static final int ROUNDS = 5;
 
@@ -32,11 +36,28 @@ record Turns(double seconds) {
     void run() throws Exception;
   }
 
+  /** One quick operation, whose {@code number} is below {@link #CALLS}. */
+  interface Call {
+    Object apply(int number) throws Exception;
+  }
+
   /** The measured turns of both sides. */
   record Rounds(List<OperationCost> ours, List<OperationCost> theirs) {
     FeatureFigure figure(
         String feature, String reference, String unit, ToDoubleFunction<OperationCost> figure) {
       return new FeatureFigure(feature, unit, each(ours, figure), reference, each(theirs, figure));
+    }
+
+    FeatureFigure nanos(String feature, String reference) {
+      return figure(feature, reference, "ns", its -> its.seconds() * 1e9);
+    }
+
+    FeatureFigure micros(String feature, String reference) {
+      return figure(feature, reference, "µs", its -> its.seconds() * 1e6);
+    }
+
+    FeatureFigure cpuMicros(String feature, String reference) {
+      return figure(feature, reference, "µs of CPU", OperationCost::cpuMicros);
     }
 
     FeatureFigure frames(String feature) {
@@ -67,6 +88,23 @@ record Turns(double seconds) {
     return new Turns(seconds * part);
   }
 
+  /** Shorter turns, for calls that take nanoseconds. */
+  Turns brief() {
+    return times(0.25);
+  }
+
+  /** Repeats {@code call} on the calling thread. Keeps the results, so that they are computed. */
+  Contender calling(Call call) {
+    Object[] results = new Object[CALLS];
+    return repeating(
+        CALLS,
+        () -> {
+          for (int i = 0; i < CALLS; i++) {
+            results[i] = call.apply(i);
+          }
+        });
+  }
+
   /** A turn of a single step. */
   static Contender once(Step step) {
     return new Turns(0).repeating(1, step);
@@ -79,8 +117,16 @@ record Turns(double seconds) {
 
   /** Repeats each of {@code steps} on a thread of its own. Counts only time. */
   Contender onThreads(List<Step> steps) {
+    return on(() -> Executors.newFixedThreadPool(steps.size()), steps);
+  }
+
+  Contender onVirtualThreads(List<Step> steps) {
+    return on(Executors::newVirtualThreadPerTaskExecutor, steps);
+  }
+
+  private Contender on(Supplier<ExecutorService> executor, List<Step> steps) {
     return () -> {
-      ExecutorService threads = Executors.newFixedThreadPool(steps.size());
+      ExecutorService threads = executor.get();
       try {
         return OperationCost.of(() -> 0, () -> repeatAll(steps, threads));
       } finally {
