@@ -75,9 +75,9 @@ import java.util.function.UnaryOperator;
  * a simulation, a loader must read its files with {@link ModelFiles#open}.
  *
  * <p>Without a check of answers, a replica rejects those of a version that has given it nothing but
- * NaN and infinities, from the 21st such answer since the version was loaded. Any other answer ends
- * that for good, and inputs with NaN do not count. This covers floats, doubles, their arrays and
- * tensors, and collections and maps of these, but not your own types.
+ * NaN and infinities, from the 21st distinct input since the version was loaded. Any other answer
+ * ends that for good, and inputs with NaN do not count. This covers floats, doubles, their arrays
+ * and tensors, and collections and maps of these, but not your own types.
  *
  * <p>A rollback for outcomes needs at least 50 of them from a few dozen users, and a loss of over 1
  * % of the stable mean. At a rate of 85 %, 6,000 outcomes of each version detect a loss of five

@@ -2,20 +2,25 @@ package io.quorate.models;
 
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Detects a loaded version that answers nothing but NaN, without another version to compare it
- * with. Single answers prove nothing, since NaN may mean "unknown user". The first answer of any
- * other kind ends the search, so a working version pays for one scan. Thread-safe.
+ * with. Single inputs prove nothing, however often a probe repeats them, since NaN may mean
+ * "unknown user". The first answer of any other kind ends the search, so a working version pays for
+ * one scan. Thread-safe.
  */
 final class NanAnswerMonitor {
-  /** The answers without a finite number that still reach their callers. */
-  static final int TOLERATED_ANSWERS = 20;
+  /** The distinct inputs whose answers reach their callers without a finite number. */
+  static final int TOLERATED_INPUTS = 20;
 
-  private final AtomicLong nanAnswers = new AtomicLong();
+  /** The hashes of the first inputs that had such an answer. */
+  private final Set<Integer> inputs = ConcurrentHashMap.newKeySet();
+
   private volatile boolean isCleared;
 
   /** Counts an answer, and returns whether its caller should get a failure instead. */
@@ -29,8 +34,21 @@ final class NanAnswerMonitor {
       return false;
     }
     // Arithmetic passes NaN on, so such an input says nothing about the version.
-    return !NonFiniteCount.orNone(input).hasNan()
-        && nanAnswers.incrementAndGet() > TOLERATED_ANSWERS;
+    if (NonFiniteCount.orNone(input).hasNan()) {
+      return false;
+    }
+    if (inputs.size() <= TOLERATED_INPUTS) {
+      inputs.add(Arrays.deepHashCode(contentOf(input)));
+    }
+    return inputs.size() > TOLERATED_INPUTS;
+  }
+
+  private static Object[] contentOf(Object input) {
+    return switch (input) {
+      case Tensor tensor -> new Object[] {tensor.values()};
+      case Tensors tensors -> tensors.byName().values().stream().map(Tensor::values).toArray();
+      case null, default -> new Object[] {input};
+    };
   }
 
   /** An application's own type may hold a valid label beside a score that is always NaN. */

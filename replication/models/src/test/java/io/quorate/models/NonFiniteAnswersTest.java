@@ -191,31 +191,38 @@ class NonFiniteAnswersTest {
     try (ScoredNode<float[]> node = serving(_ -> new float[] {NaN}, x -> new float[] {x})) {
       node.sim.run(Duration.ofSeconds(3));
 
-      assertThat(node.answers).hasSize(NanAnswerMonitor.TOLERATED_ANSWERS);
+      assertThat(node.answers).hasSize(NanAnswerMonitor.TOLERATED_INPUTS);
       assertThat(node.registry().models().getFirst().problem().orElseThrow())
           .contains("rejected an answer");
     }
   }
 
-  /** Returns whether a version that keeps giving {@code answer} ends up rejected. */
-  private static boolean rejectsRepeated(NanAnswerMonitor monitor, Object input, Object answer) {
-    for (int i = 0; i < NanAnswerMonitor.TOLERATED_ANSWERS; i++) {
-      assertThat(monitor.rejects(input, answer)).isFalse();
+  /** Returns whether a version that gives {@code answer} to all inputs ends up rejected. */
+  private static boolean rejectsAll(
+      NanAnswerMonitor monitor, IntFunction<Object> inputs, Object answer) {
+    for (int i = 0; i < NanAnswerMonitor.TOLERATED_INPUTS; i++) {
+      assertThat(monitor.rejects(inputs.apply(i), answer)).isFalse();
     }
-    return monitor.rejects(input, answer);
+    return monitor.rejects(inputs.apply(-1), answer);
   }
 
   @Test
   void a_version_may_answer_nan_for_unknown_users_for_nan_and_beside_a_label() {
     NanAnswerMonitor monitor = new NanAnswerMonitor();
-    assertThat(rejectsRepeated(monitor, "new user", Map.of("score", NaN))).isTrue();
+    assertThat(rejectsAll(monitor, i -> "user " + i, Map.of("score", NaN))).isTrue();
     assertThat(monitor.rejects("ada", Map.of("score", 1f))).isFalse();
-    assertThat(rejectsRepeated(monitor, "new user", Map.of("score", NaN))).isFalse();
+    assertThat(rejectsAll(monitor, i -> "user " + i, Map.of("score", NaN))).isFalse();
 
-    assertThat(rejectsRepeated(new NanAnswerMonitor(), output("x", 1), output("y", NaN))).isTrue();
-    assertThat(rejectsRepeated(new NanAnswerMonitor(), output("x", NaN), NaN)).isFalse();
-    assertThat(rejectsRepeated(new NanAnswerMonitor(), 1, output("y", 1, NaN))).isFalse();
-    assertThat(rejectsRepeated(new NanAnswerMonitor(), 1, new Scored("cat", NaN))).isFalse();
+    assertThat(rejectsAll(new NanAnswerMonitor(), i -> output("x", i), output("y", NaN))).isTrue();
+    assertThat(rejectsAll(new NanAnswerMonitor(), i -> output("x", i, NaN), NaN)).isFalse();
+    assertThat(rejectsAll(new NanAnswerMonitor(), i -> i, output("y", 1, NaN))).isFalse();
+    assertThat(rejectsAll(new NanAnswerMonitor(), i -> i, new Scored("cat", NaN))).isFalse();
+  }
+
+  @Test
+  void a_probe_may_repeat_an_input_whose_answer_is_nan() {
+    assertThat(rejectsAll(new NanAnswerMonitor(), _ -> output("x", 0), NaN)).isFalse();
+    assertThat(rejectsAll(new NanAnswerMonitor(), _ -> new float[] {0}, NaN)).isFalse();
   }
 
   @Test
