@@ -519,7 +519,7 @@ final class Pipeline {
     Failures.keep(told, last);
     Throwable failure = Failures.unwrapped(told);
     // An invalid request says nothing about the service, but its call has failed.
-    if (failure instanceof IllegalArgumentException
+    if ((classifier == null && failure instanceof IllegalArgumentException)
         || (!(failure instanceof RejectedException)
             && outcomeOf(null, failure) == Outcome.FAILURE)) {
       failures.increment();
