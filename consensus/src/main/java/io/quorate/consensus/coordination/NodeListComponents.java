@@ -7,12 +7,12 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
 /** The components on this node that follow a {@link NodeList}. Thread-safe. */
@@ -23,7 +23,7 @@ final class NodeListComponents implements RemoteComponentService.Local {
   private final Map<String, NodeList.Component> components = new LinkedHashMap<>();
 
   /** The names that precede all others, once they are registered. Guarded by this. */
-  private final Set<String> prioritized = new HashSet<>(List.of(NodeListReconciler.OWN));
+  private final Set<String> prioritized = new TreeSet<>(List.of(NodeListReconciler.OWN));
 
   NodeListComponents(ConsistentStore<String, NodeListVersion> store) {
     this.store = store;
