@@ -21,6 +21,8 @@ final class Membership<N> {
   final int zoneCount;
   /** The number of members with weight. */
   final int eligible;
+  /** For each rank r, the number of members with weight among the first r of each zone. */
+  final int[] rankStarts;
 
   /** Gives a node that is added without a {@link Member} its id. */
   final Function<? super N, String> idOf;
@@ -58,6 +60,21 @@ final class Membership<N> {
     eligible = weighty;
     PlacementException.require(eligible > 0, "members", describe(),
         "must have one with weight above 0");
+    rankStarts = rankStarts();
+  }
+
+  private int[] rankStarts() {
+    int[] starts = new int[eligible + 1];
+    int[] inZone = new int[zoneCount];
+    for (int i = 0; i < size(); i++) {
+      if (weights[i] > 0) {
+        starts[++inZone[zones[i]]]++;
+      }
+    }
+    for (int rank = 1; rank < starts.length; rank++) {
+      starts[rank] += starts[rank - 1];
+    }
+    return starts;
   }
 
   /** Ordered by id, whatever the order given. */

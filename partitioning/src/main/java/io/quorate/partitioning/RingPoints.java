@@ -2,7 +2,6 @@ package io.quorate.partitioning;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
@@ -42,27 +41,23 @@ final class RingPoints {
    * @param count at most the number of members with weight
    */
   <N> List<N> ownersFrom(int first, int count, Membership<N> membership) {
-    // The rank of a member is the number of nearer members in its zone.
-    List<List<N>> byRank = new ArrayList<>();
+    // The rank of a member is the number of nearer members in its zone. Lower ranks come first.
+    int[] nextPlace = Arrays.copyOf(membership.rankStarts, count);
     int[] seenInZone = new int[membership.zoneCount];
-    BitSet seen = new BitSet();
-    int unseen = membership.eligible;
-    for (int point = first; unseen > 0; point++) {
+    BitSet seen = new BitSet(membership.size());
+    N[] found = Arrays.copyOf(membership.nodes, count);
+    for (int point = first, missing = count; missing > 0; point++) {
       int owner = owners[point % count()];
       if (!seen.get(owner)) {
         seen.set(owner);
-        unseen--;
         int rank = seenInZone[membership.zones[owner]]++;
-        if (rank == byRank.size()) {
-          byRank.add(new ArrayList<>());
-        }
-        byRank.get(rank).add(membership.nodes[owner]);
-        if (byRank.getFirst().size() == count) {
-          break;
+        if (rank < count && nextPlace[rank] < count) {
+          found[nextPlace[rank]++] = membership.nodes[owner];
+          missing--;
         }
       }
     }
-    return byRank.stream().flatMap(List::stream).limit(count).toList();
+    return List.of(found);
   }
 
   static RingPoints of(Membership<?> membership, RingOptions options, LongUnaryOperator narrow) {
