@@ -307,7 +307,11 @@ public final class ClusterSurvey {
     if (named.size() == 1) {
       return best(named.get(0));
     } else if (all.isEmpty()) {
-      throw new RefusedException("the cluster has no " + what);
+      throw new RefusedException(
+          "the cluster has no "
+              + what
+              + (name.isEmpty() ? "" : " " + Text.quote(name))
+              + " that is open on a running node; if its data exists, start a node that opens it");
     }
     throw new IllegalArgumentException(
         "the "
