@@ -258,12 +258,12 @@ public final class JsonCodec<T> implements EvolvingCodec<T> {
       value = read.value();
       if (!read.unknownNames().isEmpty()) {
         JsonNode stored = StoredJson.parse(mapper, json);
-        // A writer of all fields has omitted none, so the types of the fields need no trial.
-        new RenamingCheck(
-                new StoredJson(typeName, read.unknownNames()),
-                aliases,
-                () -> sparse == null && isMismatched(stored))
-            .check(stored, withAllFields().knownPart(value));
+        JsonNode known = withAllFields().knownPart(value);
+        StoredJson comparison = new StoredJson(typeName, read.unknownNames());
+        // Types need a trial only if the writer may have omitted the missing fields as nulls.
+        boolean mayBeOmitted = sparse == null && !comparison.isOfAnotherType(stored, known);
+        new RenamingCheck(comparison, aliases, () -> mayBeOmitted && isMismatched(stored))
+            .check(stored, known);
       }
     } catch (JacksonException e) {
       MalformedException malformed =

@@ -58,6 +58,17 @@ record StoredJson(String type, Set<String> unknownNames) {
     }
   }
 
+  /** Returns whether {@code stored} has no known field, though a primitive is always written. */
+  boolean isOfAnotherType(JsonNode stored, JsonNode known) {
+    return unknownNames.containsAll(stored.propertyNames())
+        && known.properties().stream()
+            .anyMatch(field -> !stored.has(field.getKey()) && isDefault(field.getValue()));
+  }
+
+  private static boolean isDefault(JsonNode value) {
+    return !value.isContainer() && List.of("0", "0.0", "false").contains(value.toString());
+  }
+
   /** The element of {@code known} that was read from {@code stored}. A set may have a new order. */
   static Optional<JsonNode> counterpart(JsonNode stored, int index, JsonNode known) {
     for (int i = 0; i < known.size() && stored.isContainer(); i++) {

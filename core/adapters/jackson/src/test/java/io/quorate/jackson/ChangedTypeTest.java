@@ -111,6 +111,14 @@ class ChangedTypeTest {
         .hasMessageContaining("@JsonAlias(\"cents\")");
   }
 
+  @Test
+  void an_object_without_a_known_field_is_refused_if_its_class_has_a_primitive() {
+    assertThatThrownBy(() -> read(Single.class, "{'name':'Ada'}"))
+        .isInstanceOf(MalformedException.class)
+        .hasMessageContainingAll("price", "name");
+    assertThat(read(Buyer.class, "{'visits':3}")).isEqualTo(new Buyer(null));
+  }
+
   @JsonIgnoreProperties("fax")
   record Contact(String email, @JsonAlias("tel") String phone, @JsonAlias("cart") Cart basket) {}
 
