@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -127,6 +128,25 @@ class ManyWaitersTest {
 
     assertThat(store.await(request(CLIENT, "other", TIMEOUT))).isPresent();
     assertThat(store.await(request(CLIENT, "lock", Duration.ZERO))).isEmpty();
+  }
+
+  @Test
+  void distant_callers_get_free_permits_although_their_timeouts_are_below_the_round_trip() {
+    SharedSemaphore permits =
+        SharedSemaphore.of(
+            store.on(CLIENT).view("permits/", Codec.LONG, Codec.STRING), 100, "owner", TTL);
+    store.await(permits.acquire(1, TIMEOUT)).orElseThrow();
+    store.simulation.network().zone("client", store.node(CLIENT).id());
+    IntStream.range(0, CLIENT)
+        .forEach(member -> store.simulation.network().zone("members", store.node(member).id()));
+    store.simulation.network().roundTrip("client", "members", STEP);
+
+    CompletableFuture<Optional<Kept>> first = permits.acquire(1, Duration.ofMillis(75));
+    store.simulation.run(Duration.ofMillis(150));
+    CompletableFuture<Optional<Kept>> second = permits.acquire(1, Duration.ofMillis(75));
+
+    assertThat(store.await(first)).isPresent();
+    assertThat(store.await(second)).isPresent();
   }
 
   @Test

@@ -37,7 +37,7 @@ final class LocalWaitQueues {
   /** Callers that only try once must not wait for those that wait for a holder. */
   private final Group impatient = new Group();
 
-  /** The callers that wait for the running probe of each resource. */
+  /** For each resource with a running probe, the callers that wait for the next one. */
   private final Map<StoreAccess.ResourceId, List<Consumer<Throwable>>> probes = new HashMap<>();
 
   /** Receives the end of a wait in this process. */
@@ -176,23 +176,35 @@ final class LocalWaitQueues {
     }
 
     /**
-     * Reads the resource, or joins a read that is running. Call this on the loop.
+     * Reads the resource, together with other callers. A read that is already running could be
+     * answered before this caller's turn, so only its failure counts. Call this on the loop.
      *
      * @param ended receives the failure, or null if the store has answered
      */
     void probe(Consumer<Throwable> ended) {
-      List<Consumer<Throwable>> callers =
-          probes.computeIfAbsent(id.resource(), _ -> new ArrayList<>());
-      callers.add(ended);
-      if (callers.size() == 1) {
-        FutureCombinators.begun(
-                () -> access.get(turn.resource().bytes(), Read.LINEARIZABLE, _ -> true))
-            .whenComplete((_, error) -> scope.execute(() -> probed(error)));
+      List<Consumer<Throwable>> later = probes.get(id.resource());
+      if (later == null) {
+        read(List.of(ended));
+      } else {
+        later.add(ended);
       }
     }
 
-    private void probed(Throwable error) {
-      probes.remove(id.resource()).forEach(each -> each.accept(error));
+    private void read(List<Consumer<Throwable>> callers) {
+      probes.put(id.resource(), new ArrayList<>());
+      FutureCombinators.begun(
+              () -> access.get(turn.resource().bytes(), Read.LINEARIZABLE, _ -> true))
+          .whenComplete((_, error) -> scope.execute(() -> probed(callers, error)));
+    }
+
+    private void probed(List<Consumer<Throwable>> callers, Throwable error) {
+      List<Consumer<Throwable>> later = probes.remove(id.resource());
+      callers.forEach(each -> each.accept(error));
+      if (error != null) {
+        later.forEach(each -> each.accept(error));
+      } else if (!later.isEmpty()) {
+        read(later);
+      }
     }
   }
 }
