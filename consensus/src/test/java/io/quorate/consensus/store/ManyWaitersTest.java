@@ -40,6 +40,13 @@ class ManyWaitersTest {
     return Stream.generate(() -> request(CLIENT, "lock", timeout)).limit(callers).toList();
   }
 
+  private void moveClientFarAway() {
+    store.simulation.network().zone("client", store.node(CLIENT).id());
+    IntStream.range(0, CLIENT)
+        .forEach(member -> store.simulation.network().zone("members", store.node(member).id()));
+    store.simulation.network().roundTrip("client", "members", STEP);
+  }
+
   private long bytesUntilTimeout(int callers) {
     long before = store.simulation.network().sentBytes();
     List<CompletableFuture<Optional<Kept>>> crowd = crowd(callers, TIMEOUT);
@@ -109,17 +116,22 @@ class ManyWaitersTest {
   }
 
   @Test
-  void a_burst_for_different_locks_is_paced_and_a_delayed_caller_is_refused_at_its_timeout() {
+  void a_burst_for_different_locks_is_paced_and_a_caller_is_refused_after_a_long_delay() {
     store.simulation.network().isolate(store.node(CLIENT).id());
-    IntStream.range(0, MAX_STARTING).forEach(i -> request(CLIENT, "lock" + i, TTL));
-    CompletableFuture<Optional<Kept>> hasty = request(CLIENT, "hasty", STEP);
-    CompletableFuture<Optional<Kept>> patient = request(CLIENT, "patient", TTL);
+    IntStream.range(0, 6 * MAX_STARTING).forEach(i -> request(CLIENT, "lock" + i, TTL));
 
-    Throwable failure = store.await(hasty.handle((_, thrown) -> thrown));
+    Throwable failure = store.await(request(CLIENT, "hasty", STEP).handle((_, thrown) -> thrown));
 
     assertThat(failure).isInstanceOf(RefusedException.class).hasMessageContaining("overloaded");
-    store.simulation.network().heal();
-    assertThat(store.await(patient)).isPresent();
+  }
+
+  @Test
+  void a_short_timeout_does_not_count_the_delay_behind_a_burst() {
+    store.await(request(CLIENT, "first", TIMEOUT)).orElseThrow();
+    moveClientFarAway();
+    IntStream.range(0, MAX_STARTING).forEach(i -> request(CLIENT, "lock" + i, TTL));
+
+    assertThat(store.await(request(CLIENT, "hasty", STEP.dividedBy(2)))).isPresent();
   }
 
   @Test
@@ -136,10 +148,7 @@ class ManyWaitersTest {
         SharedSemaphore.of(
             store.on(CLIENT).view("permits/", Codec.LONG, Codec.STRING), 100, "owner", TTL);
     store.await(permits.acquire(1, TIMEOUT)).orElseThrow();
-    store.simulation.network().zone("client", store.node(CLIENT).id());
-    IntStream.range(0, CLIENT)
-        .forEach(member -> store.simulation.network().zone("members", store.node(member).id()));
-    store.simulation.network().roundTrip("client", "members", STEP);
+    moveClientFarAway();
 
     CompletableFuture<Optional<Kept>> first = permits.acquire(1, Duration.ofMillis(75));
     store.simulation.run(Duration.ofMillis(150));

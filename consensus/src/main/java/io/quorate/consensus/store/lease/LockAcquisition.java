@@ -42,8 +42,8 @@ public final class LockAcquisition<T extends Registration>
 
   private static final int MAX_CHECKS = 10;
 
-  /** The checks after which a single try that has not started is refused. */
-  private static final int MAX_DELAYED_CHECKS = 5;
+  /** The least time that a caller may wait for its start. A short timeout is meant for holders. */
+  private static final long MIN_DELAY_NANOS = 5_000_000_000L;
 
   /** The reply for an attempt without a turn. */
   private static final TurnReply UNASKED = TurnReply.of(TurnRequest.Answer.COMPETE);
@@ -372,7 +372,7 @@ public final class LockAcquisition<T extends Registration>
     }
     if (pace != Pace.DELAYED) {
       place.probe(this::checked);
-    } else if (turn.patient() || ++checks >= MAX_DELAYED_CHECKS) {
+    } else if (scope.nowNanos() - beganNanos >= MIN_DELAY_NANOS) {
       failure =
           new RefusedException(
               "overloaded: too many requests of this process for locks or permits are under way");
