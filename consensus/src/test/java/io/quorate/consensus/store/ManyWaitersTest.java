@@ -127,7 +127,7 @@ class ManyWaitersTest {
 
   @Test
   void a_short_timeout_does_not_count_the_delay_behind_a_burst() {
-    store.await(request(CLIENT, "first", TIMEOUT)).orElseThrow();
+    assertThat(store.await(request(CLIENT, "first", TIMEOUT))).isPresent();
     moveClientFarAway();
     IntStream.range(0, MAX_STARTING).forEach(i -> request(CLIENT, "lock" + i, TTL));
 
@@ -147,7 +147,7 @@ class ManyWaitersTest {
     SharedSemaphore permits =
         SharedSemaphore.of(
             store.on(CLIENT).view("permits/", Codec.LONG, Codec.STRING), 100, "owner", TTL);
-    store.await(permits.acquire(1, TIMEOUT)).orElseThrow();
+    assertThat(store.await(permits.acquire(1, TIMEOUT))).isPresent();
     moveClientFarAway();
 
     CompletableFuture<Optional<Kept>> first = permits.acquire(1, Duration.ofMillis(75));
