@@ -9,6 +9,7 @@ import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
 import io.quorate.core.pubsub.broker.protocol.BrokerCore;
+import io.quorate.core.pubsub.broker.protocol.BrokerHistory;
 import io.quorate.core.pubsub.broker.protocol.BrokerSnapshot;
 import io.quorate.core.pubsub.host.FileBrokerHistory;
 import io.quorate.core.storage.CorruptionException;
@@ -21,9 +22,12 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class HistoryFilesTest {
@@ -91,6 +95,27 @@ class HistoryFilesTest {
     assertThatThrownBy(() -> new BrokerCore().restore(new ByteArrayInputStream(snapshot.state)))
         .isInstanceOf(MalformedException.class)
         .hasMessageContaining("a reference to messages in files");
+  }
+
+  @Test
+  void a_deletion_of_one_partition_after_the_other_copies_less_than_half_of_the_blocks() {
+    int partitions = 8;
+    byte[] bytes = new byte[1 << 20];
+    FileBrokerHistory own = new FileBrokerHistory(folder, List.of(), true);
+    List<BrokerHistory.Block> blocks =
+        Stream.generate(() -> own.write(bytes, bytes.length).orElseThrow()).limit(192).toList();
+    own.seal();
+    List<String> former = files();
+    Set<String> seen = new HashSet<>(former);
+
+    for (int partition = 0; partition < partitions; partition++) {
+      for (int i = partition; i < blocks.size(); i += partitions) {
+        blocks.get(i).release();
+        seen.addAll(files());
+      }
+    }
+
+    assertThat(seen.size() - former.size()).isLessThan(former.size() / 2);
   }
 
   @Test

@@ -30,7 +30,7 @@ final class MessageMemory {
   private static final int MIN_CHUNK_BYTES = 4 << 10;
 
   /** The memory of a chunk after its entries were moved out. */
-  private static final int REST_BYTES = 160;
+  private static final int REST_BYTES = 256;
 
   /** Loaded chunks may use this fraction of the limit, and always as much as one large message. */
   private static final int PARTS_LOADED = 4;

@@ -58,6 +58,8 @@ record BlockPlace(MessageFile file, FileExtent extent, List<Share> sources) {
       }
       sources.add(new Share(files.get(name), in.varint(Integer.MAX_VALUE, "bytes")));
     }
-    return new BlockPlace(file, extent, List.copyOf(sources));
+    // All blocks of a file share its name.
+    FileExtent shared = new FileExtent(file.name, extent.position(), extent.length(), extent.crc());
+    return new BlockPlace(file, shared, List.copyOf(sources));
   }
 }

@@ -39,8 +39,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Messages that the log has written to {@link BatchFiles} are not written again. The history
  * adopts those files, and stores only a {@link BlockRecipe}. An adopted file also has bytes that no
- * block uses, such as messages with a short retention and entries that were never committed. So
- * blocks also move while such bytes exceed a quarter of all blocks, and two files.
+ * block uses, such as messages with a short retention and entries that were never committed. So a
+ * write also moves blocks while such bytes exceed a quarter of all blocks, and two files.
  */
 public final class FileBrokerHistory implements BrokerHistory {
   private static final Logger log = LoggerFactory.getLogger(FileBrokerHistory.class);
@@ -226,10 +226,10 @@ public final class FileBrokerHistory implements BrokerHistory {
     public void release() {
       List<MessageFile> former = leave();
       dropEmpty(former);
-      // One file at a time, since the commands of all topics wait for the move.
-      if (former.stream().noneMatch(file -> file.isComplete() && file.isSparse())
-          || !emptyIfSparse(MessageFile::isComplete)) {
-        emptyIfWasteful();
+      // One file at a time, since the commands of all topics wait for the move. Fuller files
+      // stay, since the command may be about to release their other blocks too.
+      if (former.stream().anyMatch(file -> file.isComplete() && file.isSparse())) {
+        emptyIfSparse(MessageFile::isComplete);
       }
     }
   }
