@@ -295,6 +295,25 @@ class SingleWriteTest {
   }
 
   @Test
+  void a_snapshot_refers_to_the_durable_part_of_a_file_whose_sync_has_failed() {
+    startOne();
+    snapshot(first());
+    publish(3);
+    cluster.simulation.run(Duration.ofSeconds(1));
+    first().disk().failNextSync();
+    cluster.await(first().service().publish("t", Message.wrap(new byte[100_000])));
+    String failed = fileWith(numbers - 2);
+
+    snapshot(first());
+
+    assertThat(NumberedPayloads.contentOf(first().disk(), "/snapshot-"))
+        .contains(failed.substring(failed.lastIndexOf('/') + 1));
+    cluster.await(first().service().publish("t", Message.of("later")));
+    cluster.restartAll(SimNode::stop);
+    cluster.await(first().service().publish("t", Message.of("after the restart")));
+  }
+
+  @Test
   void the_last_room_of_a_disk_is_left_to_the_log() {
     startOne();
     first().disk().freeBytes(100 << 20);

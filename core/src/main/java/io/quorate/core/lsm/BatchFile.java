@@ -83,20 +83,11 @@ public final class BatchFile {
   }
 
   /**
-   * Ends the file, so that a snapshot can refer to it. Blocks.
-   *
-   * @throws io.quorate.core.storage.StorageException if the rest of a failed append cannot be cut
-   *     off
+   * Ends the file, so that a snapshot can refer to its durable batches. The rest of a failed append
+   * may follow them, since a file whose sync has failed cannot be truncated. Waits for an append.
    */
   public synchronized RunFile complete() {
     isComplete = true;
-    if (hasTail) {
-      try (StorageFile file = storage.open(path())) {
-        file.truncate(bytes);
-        file.force(true);
-      }
-      hasTail = false;
-    }
     return new RunFile(name, bytes, crc);
   }
 }

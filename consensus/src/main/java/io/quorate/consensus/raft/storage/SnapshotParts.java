@@ -46,8 +46,15 @@ public final class SnapshotParts {
       return false;
     }
     try (StorageFile open = storage.openToRead(path(file))) {
-      return open.size() == file.bytes();
+      return hasLength(open, file);
     }
+  }
+
+  /** A batch file may end with the rest of a failed append, to which nothing refers. */
+  private static boolean hasLength(StorageFile open, RunFile file) {
+    return file.name().startsWith(RunFile.BATCH_PREFIX)
+        ? open.size() >= file.bytes()
+        : open.size() == file.bytes();
   }
 
   /**
@@ -61,7 +68,7 @@ public final class SnapshotParts {
         throw new CorruptionException(path(file), 0, "it is missing");
       }
       try (StorageFile open = storage.openToRead(path(file))) {
-        if (open.size() != file.bytes() || crc(open) != file.crc()) {
+        if (!hasLength(open, file) || crc(open, file.bytes()) != file.crc()) {
           throw new CorruptionException(path(file), 0, "another length or CRC32C than recorded");
         }
       }
@@ -111,7 +118,7 @@ public final class SnapshotParts {
       if (complete || (offset + bytes.length) / SYNC_BYTES > offset / SYNC_BYTES) {
         copy.force(true);
       }
-      if (complete && crc(copy) != file.crc()) {
+      if (complete && crc(copy, copy.size()) != file.crc()) {
         storage.delete(incoming);
         throw new IOException("the copy of " + file.name() + " has another CRC32C");
       }
@@ -127,14 +134,15 @@ public final class SnapshotParts {
     return storage.create(path);
   }
 
-  private static int crc(StorageFile file) {
+  private static int crc(StorageFile file, long bytes) {
     StorageInput in = new StorageInput(file, 0);
     byte[] buffer = new byte[SnapshotFiles.CHUNK_BYTES];
     CRC32C crc = new CRC32C();
-    for (int read = in.read(buffer, 0, buffer.length);
-        read > 0;
-        read = in.read(buffer, 0, buffer.length)) {
+    long left = bytes;
+    int read;
+    while (left > 0 && (read = in.read(buffer, 0, (int) Math.min(left, buffer.length))) > 0) {
       crc.update(buffer, 0, read);
+      left -= read;
     }
     return (int) crc.getValue();
   }

@@ -26,4 +26,19 @@ class SnapshotPartsTest {
     assertThat(parts.missing(List.of(part))).isEmpty();
     parts.check(List.of(part));
   }
+
+  @Test
+  void only_a_batch_file_may_end_with_the_rest_of_a_failed_append() {
+    int crc = FileExtent.crcOf(new byte[] {1, 2}, 2);
+    RunFile batch = new RunFile("batch-0123456789abcdef", 2, crc);
+    RunFile run = new RunFile("run-0123456789abcdef", 2, crc);
+    Storage storage = Storage.inMemory();
+    storage.createDirectories("raft/g");
+    storage.replace("raft/g/" + batch.name(), new byte[] {1, 2, 3});
+    storage.replace("raft/g/" + run.name(), new byte[] {1, 2, 3});
+    SnapshotParts parts = new SnapshotParts(storage, "g");
+
+    parts.check(List.of(batch));
+    assertThat(parts.missing(List.of(batch, run))).containsExactly(run);
+  }
 }

@@ -126,20 +126,20 @@ final class MessageFile {
       return;
     }
     if (batches != null) {
-      sync(() -> sealed = batches.complete(), syncFailed);
+      sealed = batches.complete();
     } else {
       try (StorageFile writable = folder.storage().open(path())) {
         // A failed write may have left something.
         writable.truncate(sealed.bytes());
-        sync(() -> writable.force(true), syncFailed);
+        sync(writable, syncFailed);
       }
     }
     durable = true;
   }
 
-  private static void sync(Runnable sync, Consumer<StorageException> failed) {
+  private static void sync(StorageFile file, Consumer<StorageException> failed) {
     try {
-      sync.run();
+      file.force(true);
     } catch (StorageException e) {
       failed.accept(e);
       throw e;
