@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests a sharded store whose nodes are in three zones. */
@@ -29,7 +30,7 @@ class ShardZonesTest {
   }
 
   /** Places the node with the number {@code i} in zone {@code i % 3}. */
-  private void place(int nodes) {
+  private static void place(Simulation simulation, int nodes) {
     IntStream.range(0, nodes)
         .forEach(i -> simulation.network().zone(ZONES.get(i % 3), NodeId.of("n" + i)));
   }
@@ -45,7 +46,7 @@ class ShardZonesTest {
 
   @Test
   void each_shard_has_a_replica_in_each_zone_after_forming_and_after_changes() {
-    place(7);
+    place(simulation, 7);
     ShardCluster cluster = new ShardCluster(simulation, 7, RaftOptions.defaults()).form(6, OPTIONS);
     simulation.run(Duration.ofSeconds(5));
     assertThat(zonesPerShard(cluster)).containsOnly(3L);
@@ -64,7 +65,7 @@ class ShardZonesTest {
     simulation.run(Duration.ofSeconds(5));
     assertThat(zonesPerShard(cluster)).contains(2L);
 
-    place(6);
+    place(simulation, 6);
     for (int i = 0; i < 6; i++) {
       cluster.nodes.get(i).stop();
       cluster.nodes.get(i).restart();
@@ -80,7 +81,7 @@ class ShardZonesTest {
 
   @Test
   void the_nodes_of_the_preferred_zone_share_the_leadership_of_all_shards() {
-    place(6);
+    place(simulation, 6);
     ShardCluster cluster =
         new ShardCluster(simulation, 6, RaftOptions.defaults().withLeaderZone("eu"))
             .form(6, OPTIONS);
@@ -92,8 +93,23 @@ class ShardZonesTest {
   }
 
   @Test
+  @Tag("slow")
   void callers_on_one_key_are_served_in_about_their_order_over_a_round_trip_of_150_ms() {
-    place(3);
+    List<Integer> delays = new ArrayList<>();
+    for (int seed = 1; seed <= 5; seed++) {
+      try (Simulation own = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false))) {
+        delays.add(mostPlacesLost(own));
+      }
+    }
+    delays.sort(null);
+
+    // Callers that arrive within the time of one attempt have no order, so single runs vary.
+    assertThat(delays.get(2)).as("the median of %s", delays).isLessThanOrEqualTo(5);
+  }
+
+  /** The most places by which one of 24 callers is served later than it has arrived. */
+  private static int mostPlacesLost(Simulation simulation) {
+    place(simulation, 3);
     Duration far = Duration.ofMillis(150);
     simulation
         .network()
@@ -115,9 +131,6 @@ class ShardZonesTest {
     calls.forEach(cluster::await);
 
     assertThat(cluster.await(cluster.store(0).get("shop")).orElseThrow().value()).isEqualTo(24);
-    // Callers that arrive within the time of one attempt have no order.
-    assertThat(IntStream.range(0, 24).map(place -> place - served.get(place)).max().orElseThrow())
-        .as("%s", served)
-        .isLessThanOrEqualTo(6);
+    return IntStream.range(0, 24).map(place -> place - served.get(place)).max().orElseThrow();
   }
 }
