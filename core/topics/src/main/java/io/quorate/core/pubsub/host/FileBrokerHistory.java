@@ -17,7 +17,6 @@ import io.quorate.core.storage.StorageException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -69,7 +68,7 @@ public final class FileBrokerHistory implements BrokerHistory {
   private final Map<String, MessageFile> files = new LinkedHashMap<>();
 
   /** The blocks that use each of {@link #files}; a file without blocks has no entry. */
-  private final Map<MessageFile, Set<Stored>> blocks = new HashMap<>();
+  private final Map<MessageFile, Set<Stored>> blocks = new LinkedHashMap<>();
 
   /** The file for the next blocks; null if the next block begins one. */
   private MessageFile newest;
