@@ -197,6 +197,7 @@ class DeterminismRulesTest {
               "copies into sorted maps before iterating"),
           Map.entry("io.quorate.replication.quorum.node.HintLog", "sorts nodes; keys are linked"),
           Map.entry("io.quorate.replication.local.store.Recovery", "looks for a missing file"),
+          Map.entry("io.quorate.replication.training.node.RoundSums", "iterates linked maps only"),
           Map.entry("io.quorate.replication.training.node.StateShardCodec", "iterates sorted maps"),
           Map.entry("io.quorate.replication.replica.CellTable", "sorts before it returns"));
 
