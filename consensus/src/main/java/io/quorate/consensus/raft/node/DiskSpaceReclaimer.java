@@ -210,7 +210,8 @@ final class DiskSpaceReclaimer {
   private void sweep(Iterator<SnapshotCoordinator<?, ?>> rest, boolean idle) {
     if (!rest.hasNext() || scope.isClosed()) {
       sweeping = false;
-      if (idle && !scope.isClosed()) {
+      // On a full disk, the dead records of the log may take the room that a snapshot needs.
+      if (isFull() || (idle && !scope.isClosed())) {
         wal.compact();
       }
       return;
