@@ -24,7 +24,7 @@ class LargeMessageCampaignTest {
   @Test
   void each_node_delivers_each_acknowledged_message_whole_after_every_storm() {
     Counts all =
-        Scale.seeds(3, 200)
+        Scale.seeds(4, 200)
             .mapToObj(seed -> Scale.get(seed, LargeMessageCampaign::run))
             .reduce(Counts::plus)
             .orElseThrow();
