@@ -107,6 +107,11 @@ public final class ReleaseProgram implements AutoCloseable {
       IntStream.range(0, CLIENTS)
           .forEach(seed -> clients.execute(() -> call(replicas, new Random(seed))));
       report("three processes serve version 1");
+      // A process that was still loading at its first check is unhealthy until later ones.
+      while (replicas.stats().replicas().stream()
+          .anyMatch(replica -> replica.state() == LoadBalancer.State.UNHEALTHY)) {
+        awaitCalls(100);
+      }
 
       servers.get(targets.get(0)).close();
       report("one process is killed");
