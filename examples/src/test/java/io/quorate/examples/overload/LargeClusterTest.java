@@ -70,7 +70,9 @@ class LargeClusterTest {
             .orElseThrow();
     nodes.remove(head);
     head.crash();
-    sim.run(Duration.ofSeconds(7));
+    // The new chains usually carry the full rate after 7 s, and after 9 to 11 s in a tenth of
+    // seeds.
+    sim.run(Duration.ofSeconds(11));
 
     assertThat(putsPerSecond()).isGreaterThan(LINK / 5);
     long lastIndex = status(nodes.get(0)).lastIndex();

@@ -200,7 +200,6 @@ class JobRecordTest {
   void the_only_member_trains_alone_with_the_bits_of_an_all_reduce_among_three() {
     parameters = 1 << 18;
     options = TrainingOptions.of("ranker", "v1", 6, 1);
-    shardTime = Duration.ofMillis(1);
     start("a");
     open("a", master -> master.run(1).steps(3));
     model(3);

@@ -10,7 +10,7 @@ import io.quorate.replication.training.TrainingOptions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -181,9 +181,9 @@ class ReplicaStragglerTest {
   @Tag("slow")
   void occasional_pauses_of_all_replicas_change_no_master() {
     Job longer = Job.of(6, 600);
-    SplittableRandom random = new SplittableRandom(1);
+    AtomicInteger calls = new AtomicInteger();
     try (ReplicaFleet job = new ReplicaFleet(6, "a b c", longer)) {
-      delay(job, node -> random.nextInt(300) == 0, Call.GRADIENT, Duration.ofSeconds(4));
+      delay(job, _ -> calls.incrementAndGet() % 300 == 0, Call.GRADIENT, Duration.ofSeconds(4));
       job.finish();
 
       assertThat(job.starts).hasSize(1);
