@@ -1,5 +1,6 @@
 package io.quorate.core.future;
 
+import io.quorate.core.OperationException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletionException;
@@ -41,7 +42,12 @@ public final class AwaitedFailure {
   private static RuntimeException copyWithThisStack(RuntimeException failure) {
     try {
       var copy = (RuntimeException) failure.getClass().getMethod("clone").invoke(failure);
-      copy.setStackTrace(new Throwable().getStackTrace());
+      if (copy instanceof OperationException) {
+        // Cheaper, since the frames are only resolved if they are read.
+        copy.fillInStackTrace();
+      } else {
+        copy.setStackTrace(new Throwable().getStackTrace());
+      }
       return copy;
     } catch (ReflectiveOperationException noPublicClone) {
       return withSuppressedStack(failure);
