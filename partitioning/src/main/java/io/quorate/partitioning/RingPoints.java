@@ -43,14 +43,15 @@ final class RingPoints {
   <N> List<N> ownersFrom(int first, int count, Membership<N> membership) {
     // The rank of a member is the number of nearer members in its zone. Lower ranks come first.
     int[] nextPlace = Arrays.copyOf(membership.rankStarts, count);
-    int[] seenInZone = new int[membership.zoneCount];
+    boolean sharesZones = membership.zoneCount < membership.size();
+    int[] seenInZone = new int[sharesZones ? membership.zoneCount : 0];
     BitSet seen = new BitSet(membership.size());
     N[] found = Arrays.copyOf(membership.nodes, count);
     for (int point = first, missing = count; missing > 0; point++) {
       int owner = owners[point % count()];
       if (!seen.get(owner)) {
         seen.set(owner);
-        int rank = seenInZone[membership.zones[owner]]++;
+        int rank = sharesZones ? seenInZone[membership.zones[owner]]++ : 0;
         if (rank < count && nextPlace[rank] < count) {
           found[nextPlace[rank]++] = membership.nodes[owner];
           missing--;
