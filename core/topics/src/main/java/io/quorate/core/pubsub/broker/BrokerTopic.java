@@ -20,7 +20,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /** One topic: its partitions, its groups, and the producers it knows. */
 final class BrokerTopic {
@@ -463,8 +462,10 @@ final class BrokerTopic {
       if (tombstone != null && !tombstone.equals(replaced) && mayDropTombstone(log, index)) {
         log.dropTombstone();
       } else if (options.overflow() == Overflow.DROP_OLDEST) {
-        if (laggingCursors(log, index).anyMatch(cursor -> leavesRoom(cursor, message))) {
-          return true;
+        for (Cursor cursor : laggingCursors(log, index)) {
+          if (leavesRoom(cursor, message)) {
+            return true;
+          }
         }
         if (replaced != null && log.oldestSequence() == replaced.sequence()) {
           replaced = null;
@@ -498,19 +499,28 @@ final class BrokerTopic {
    * only its oldest message, so one that waits for a retry keeps all later ones stored.
    */
   private boolean isFullOfSettled(PartitionLog log, int index, EncodedMessage message) {
-    List<Cursor> lagging = laggingCursors(log, index).toList();
+    List<Cursor> lagging = laggingCursors(log, index);
     return !lagging.isEmpty() && lagging.stream().allMatch(cursor -> leavesRoom(cursor, message));
   }
 
-  /** The cursors that need the oldest message; none if the log cannot stretch. */
-  private Stream<Cursor> laggingCursors(PartitionLog log, int index) {
+  /**
+   * The cursors that need the oldest message; none if the log cannot stretch. Runs for each message
+   * of a full topic, so it uses no stream.
+   */
+  private List<Cursor> laggingCursors(PartitionLog log, int index) {
     if (!turn.hasRetryLevel || options.kind() == TopicKind.MEMORY || log.isCompacted()) {
-      return Stream.empty();
+      return List.of();
     }
-    return groups.values().stream()
-        .filter(ReadOnlySubscriberRules::holdsMessages)
-        .map(group -> group.cursors.get(index))
-        .filter(cursor -> ReadOnlySubscriberRules.workersFloor(cursor) <= log.oldestSequence());
+    List<Cursor> lagging = new ArrayList<>();
+    for (var group : groups.values()) {
+      if (ReadOnlySubscriberRules.holdsMessages(group)) {
+        Cursor cursor = group.cursors.get(index);
+        if (ReadOnlySubscriberRules.workersFloor(cursor) <= log.oldestSequence()) {
+          lagging.add(cursor);
+        }
+      }
+    }
+    return lagging;
   }
 
   /** Returns whether {@code message} fits beside unsettled messages of the log's mean size. */
