@@ -75,14 +75,16 @@ public final class SubscriberMeters implements Registration {
     return clock.getAsLong();
   }
 
-  /** Records a call that has ended. */
-  public void end(long beganNanos, boolean hasFailed) {
+  /** Records a call that has ended; returns the time, for a call that follows at once. */
+  public long end(long beganNanos, boolean hasFailed) {
     Series known = series == null ? register() : series;
+    long nowNanos = clock.getAsLong();
     known.calls().increment();
-    known.latency().record(clock.getAsLong() - beganNanos);
+    known.latency().record(nowNanos - beganNanos);
     if (hasFailed) {
       known.failures().increment();
     }
+    return nowNanos;
   }
 
   private Series register() {

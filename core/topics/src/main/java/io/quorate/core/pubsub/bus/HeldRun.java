@@ -31,7 +31,7 @@ final class HeldRun implements QueuedItem {
   private int calling = NONE;
 
   /** The single form of {@link #calling}; null until the call is detached. */
-  private HeldDelivery detached;
+  private volatile HeldDelivery detached;
 
   /** The {@link #handled} deliveries before this index have not been acknowledged yet. */
   private int handledTo;
@@ -97,8 +97,9 @@ final class HeldRun implements QueuedItem {
   }
 
   /** The subscriber's thread: see {@link HeldDelivery#isRefused}, for the present call. */
-  synchronized boolean isCallRefused() {
-    return detached != null && detached.isRefused();
+  boolean isCallRefused() {
+    HeldDelivery call = detached;
+    return call != null && call.isRefused();
   }
 
   /** Removes the deliveries that have not begun, and returns them as single ones. */

@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub.bus;
 
+import io.quorate.core.pubsub.SubscriberMeters;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -36,8 +37,11 @@ final class RunHandler {
     int most = subscription.options.credits() / 2;
     int handled = 0;
     Throwable failure = null;
+    SubscriberMeters meters = subscription.runner.meters;
+    long beganNanos = meters.begin();
     while (index != HeldRun.NONE && failure == null) {
       failure = subscription.runner.callFor(run, index);
+      beganNanos = meters.end(beganNanos, failure != null || run.isCallRefused());
       if (failure == null) {
         index = run.advance(++handled < most && subscription.runner.goesOn());
       }

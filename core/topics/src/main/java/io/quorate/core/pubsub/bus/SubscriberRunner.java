@@ -234,11 +234,7 @@ final class SubscriberRunner {
 
   /** Calls the subscriber for a delivery of {@code run}; returns its failure, or null. */
   Throwable callFor(HeldRun run, int index) {
-    long beganNanos = meters.begin();
-    Throwable failure =
-        SubscriberInvoker.failureOf(() -> subscriber.onDelivery(run.deliveryAt(index)));
-    meters.end(beganNanos, failure != null || run.isCallRefused());
-    return failure;
+    return SubscriberInvoker.failureOf(() -> subscriber.onDelivery(run.deliveryAt(index)));
   }
 
   private void start(HeldDelivery delivery) {
