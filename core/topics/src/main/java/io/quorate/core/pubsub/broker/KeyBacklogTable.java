@@ -57,9 +57,11 @@ final class KeyBacklogTable {
 
   /** The number of messages in all backlogs. */
   long count() {
-    return backlogs.values().stream()
-        .mapToLong(each -> Math.min(each.count, cursor.log.countFrom(each.from)))
-        .sum();
+    long count = 0;
+    for (Backlog each : backlogs.values()) {
+      count += Math.min(each.count, cursor.log.countFrom(each.from));
+    }
+    return count;
   }
 
   /** Adds the next message of the cursor if {@code key} has a backlog; returns whether it has. */
