@@ -519,8 +519,13 @@ public final class Guard implements Measured {
   /**
    * Returns whether the calling thread was interrupted. Clients throw cancellations for other
    * reasons.
+   *
+   * @param failure null if the attempt has returned
    */
   static boolean isNobodyWaiting(Throwable failure) {
+    if (failure == null) {
+      return false;
+    }
     return failure instanceof InterruptedException
         || (failure instanceof CancellationException
                 || failure instanceof ClosedByInterruptException

@@ -151,7 +151,7 @@ final class Pipeline {
   /** The outcome of a finished attempt. A classifier that throws makes it a failure. */
   Outcome outcomeOf(Object result, Throwable thrown) {
     Throwable failure = thrown == null ? null : Failures.unwrapped(thrown);
-    if (failure != null && Guard.isNobodyWaiting(failure)) {
+    if (Guard.isNobodyWaiting(failure)) {
       // An interrupt by the time-out of a guard further out is not the caller's wish.
       return Interrupter.isLate() ? Outcome.FAILURE : Outcome.IGNORED;
     }

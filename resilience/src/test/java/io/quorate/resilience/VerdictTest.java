@@ -49,6 +49,21 @@ class VerdictTest {
   }
 
   @Test
+  void an_ignored_result_reaches_the_caller_and_frees_its_replica() {
+    Guard guard = guard().classify((result, error) -> Outcome.IGNORED).build();
+    LoadBalancer<String> replicas = LoadBalancer.of(List.of("a", "b"));
+    Guard.TargetWork<String, Integer, RuntimeException> lookup = replica -> 404;
+    CompletableFuture<Integer> answer = new CompletableFuture<>();
+
+    assertThat(guard.call(replicas, lookup)).isEqualTo(404);
+    CompletableFuture<Integer> call = guard.callAsync(replicas, (replica, attempt) -> answer);
+    answer.complete(404);
+
+    assertThat(call).isCompletedWithValue(404);
+    assertThat(replicas.stats().inFlight()).isZero();
+  }
+
+  @Test
   void only_the_response_that_the_caller_receives_stays_open() {
     Guard guard = guard().build();
     assertThat(guard.call(() -> new Response(503)).closes).isZero();
