@@ -16,12 +16,14 @@ import io.quorate.replication.quorum.KeyValue;
 import io.quorate.replication.quorum.QuorumStore;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.RejectedException;
+import io.quorate.resilience.Retry;
 import io.quorate.resilience.TimedOutException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -63,6 +65,22 @@ class BlockingCodeTest {
             _ -> guard.call(() -> await(lock.acquire(LONG).thenApply(_ -> null)), cause -> cause));
 
     assertThat(failure).isInstanceOf(TimedOutException.class);
+  }
+
+  @Test
+  void an_awaited_failure_that_an_inner_guard_has_retried_is_not_retried_again() {
+    Guard inner = Guard.named("inner").retry(Retry.idempotent(3)).build();
+    Guard outer = Guard.named("outer").retry(Retry.idempotent(3)).build();
+    AtomicInteger attempts = new AtomicInteger();
+    Guard.AsyncWork<String> refused =
+        _ -> {
+          attempts.incrementAndGet();
+          return CompletableFuture.failedFuture(new RefusedException("no leader"));
+        };
+
+    assertThatThrownBy(() -> outer.call(() -> await(inner.callAsync(refused))))
+        .isInstanceOf(RefusedException.class);
+    assertThat(attempts).hasValue(3);
   }
 
   @Test

@@ -32,7 +32,7 @@ final class ExhaustedRetryTracker {
     private final boolean isSynchronous;
     private final boolean isNull;
 
-    /** The failure, or the result that counts as one. */
+    /** The identity of the failure, or the result that counts as one. */
     private final WeakReference<Object> end;
 
     /** The result, if it may be boxed again before it is compared, such as a status; else null. */
@@ -49,7 +49,9 @@ final class ExhaustedRetryTracker {
       this.beginCount = beginCount;
       this.isSynchronous = isSynchronous;
       this.isNull = end == null;
-      this.end = new WeakReference<>(end);
+      this.end =
+          new WeakReference<>(
+              end instanceof Throwable failure ? Failures.identityOf(failure) : end);
       this.boxed =
           end instanceof Number || end instanceof Boolean || end instanceof Character ? end : null;
     }
@@ -58,7 +60,7 @@ final class ExhaustedRetryTracker {
     private boolean endedWith(Object other) {
       Object each = other;
       for (int depth = 0; depth < MAX_CAUSES && each instanceof Throwable failure; depth++) {
-        if (end.refersTo(failure)) {
+        if (end.refersTo(failure) || end.refersTo(Failures.identityOf(failure))) {
           return true;
         }
         each = failure.getCause();

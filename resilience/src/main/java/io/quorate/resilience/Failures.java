@@ -60,12 +60,22 @@ final class Failures {
 
   /** Tells people; {@link ExhaustedRetryTracker} tells other guards. */
   static void markGaveUp(Throwable failure, String guard, int attempts) {
+    if (identityOf(failure) == failure) {
+      failure.addSuppressed(new GaveUp(guard, attempts));
+    }
+  }
+
+  /**
+   * The mark of {@link #markGaveUp}, which the copies that {@code Blocking.await} throws share with
+   * their original; without a mark, the failure itself.
+   */
+  static Throwable identityOf(Throwable failure) {
     for (Throwable kept : failure.getSuppressed()) {
       if (kept instanceof GaveUp) {
-        return;
+        return kept;
       }
     }
-    failure.addSuppressed(new GaveUp(guard, attempts));
+    return failure;
   }
 
   static Exception asException(Throwable failure) {
