@@ -51,7 +51,7 @@ final class LateCommitBlocker implements BeanPostProcessor {
       implements TransactionSynchronization {
     @Override
     public void afterCompletion(int status) {
-      if (status != STATUS_COMMITTED && !name.isEmpty() && wasStruck()) {
+      if (status != STATUS_COMMITTED && wasStruck()) {
         attempt.interruptedTransactions.add(name);
       }
     }

@@ -35,6 +35,7 @@ import org.springframework.resilience.annotation.EnableResilientMethods;
 import org.springframework.resilience.annotation.Retryable;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.EnableAsync;
+import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.UnexpectedRollbackException;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
@@ -44,6 +45,7 @@ import org.springframework.transaction.reactive.AbstractReactiveTransactionManag
 import org.springframework.transaction.reactive.GenericReactiveTransaction;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionTemplate;
 import reactor.core.publisher.Mono;
 
 /** An attempt that the guard counts as failed leaves nothing, and one that commits is the last. */
@@ -196,6 +198,17 @@ class GuardTransactionTest {
     public String book(Callable<String> work) throws Exception {
       return work.call();
     }
+
+    @Retryable(delay = 1)
+    public String bookWith(TransactionTemplate template, Callable<String> work) {
+      return template.execute(_ -> {
+        try {
+          return work.call();
+        } catch (Exception e) {
+          throw new IllegalStateException(e);
+        }
+      });
+    }
   }
 
   @Test
@@ -209,6 +222,24 @@ class GuardTransactionTest {
               () -> attempts.incrementAndGet() == 1 ? insertAndHang() : insert("repeated");
 
           assertThat(context.getBean(Orders.class).withoutTransaction(() -> ledger.book(slowOnce)))
+              .isEqualTo("fallback");
+          assertThat(rows()).isEmpty();
+        });
+  }
+
+  @Test
+  void a_nested_retry_of_an_interrupted_template_commits_nothing() {
+    orders("timeout=2s", "retry.attempts=1")
+        .withUserConfiguration(SpringRetries.class)
+        .withBean(Ledger.class)
+        .run(context -> {
+          Ledger ledger = context.getBean(Ledger.class);
+          var template = new TransactionTemplate(context.getBean(PlatformTransactionManager.class));
+          Callable<String> slowOnce =
+              () -> attempts.incrementAndGet() == 1 ? insertAndHang() : insert("repeated");
+          Callable<String> booking = () -> ledger.bookWith(template, slowOnce);
+
+          assertThat(context.getBean(Orders.class).withoutTransaction(booking))
               .isEqualTo("fallback");
           assertThat(rows()).isEmpty();
         });
