@@ -24,7 +24,8 @@ import javax.net.ssl.SSLParameters;
 
 /**
  * An {@link HttpClient} that sends each request to a replica, through a guard. Thread-safe. The
- * caller closes the client that it wraps.
+ * caller closes the client that it wraps, once the calls have completed: closing does not wait for
+ * an attempt that has not begun, which then fails.
  *
  * <p>Status 429, and 500 and above, count as failures. The guard's retry applies to every method,
  * so use {@code Retry.ifNotSent} for requests that must not run twice. Body handlers and publishers
