@@ -223,26 +223,24 @@ final class NodeRules {
   }
 
   private void checkJobs(List<ReportedComponent> parts) {
-    record LastRun(String node, ComponentDetail.Run run) {}
-    Map<String, LastRun> latest = new TreeMap<>();
+    Map<String, ComponentDetail.Run> latest = new TreeMap<>();
     for (ReportedComponent part : parts) {
       for (ComponentDetail.Run run :
           part.detail(ComponentDetail.DailyJobs.class)
               .map(ComponentDetail.DailyJobs::runs)
               .orElse(List.of())) {
         latest.merge(
-            run.job(),
-            new LastRun(part.node(), run),
-            (one, other) -> one.run.endedMillis() >= other.run.endedMillis() ? one : other);
+            run.job(), run, (one, other) -> one.endedMillis() >= other.endedMillis() ? one : other);
       }
     }
-    for (LastRun last : latest.values()) {
-      if (last.run.failed()) {
+    // A process that has restarted also reports the runs of others, so the node is unknown.
+    for (ComponentDetail.Run last : latest.values()) {
+      if (last.failed()) {
         findings.add(
             new HealthFinding(
-                "The daily job " + last.run.job() + " has failed.",
-                "Its last run threw an exception on " + last.node + ".",
-                "Find \"daily job failed\" in that node's log. The run is not repeated."));
+                "The daily job " + last.job() + " has failed.",
+                "Its last run threw an exception.",
+                "Find \"daily job failed\" in the nodes' logs. The run is not repeated."));
       }
     }
   }

@@ -225,7 +225,7 @@ class DoctorTest {
               });
 
       assertThat(diagnosis(cluster))
-          .contains("The daily job invoices has failed", "on n2")
+          .contains("The daily job invoices has failed", "in the nodes' logs")
           .doesNotContain("4711");
       assertThat(cluster.quorate("jobs").text()).contains("invoices", soon.toString());
     }
