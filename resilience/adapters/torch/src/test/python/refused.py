@@ -1,15 +1,19 @@
 """Prints the export's verdict on networks with a mistake, and on similar ones without."""
 
+import itertools
+import random
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from quorate_torch import ExportError, Length, Serving, export_serving, export_training
 from quorate_torch.serving import ServingExport
 from torch import Tensor, nn
+from torch.utils.checkpoint import checkpoint
 
 X = {"x": torch.linspace(-2, 3, 12).view(3, 4)}
 PADDED = Length(inputs=["x"], maximum=8, zero_padding=True)
@@ -59,7 +63,23 @@ def cases(folder: Path) -> dict[str, Callable[[], None]]:
     def by_size(_: nn.Module, x: Tensor) -> Tensor:
         return x * 2 if x.shape[0] != 1 else x * 3
 
+    layer, steps, generator = nn.Linear(4, 1), itertools.count(), np.random.default_rng(1)
+    kept = layer.weight
+
+    def scaled(factor: Callable[[], Any]) -> None:
+        train(layer, lambda net, x: (net(x).sum() * factor(), 1))
+
     return {
+        "kept_frozen_weight": lambda: check(lambda net, x: x @ kept.T, layer),
+        "kept_weight": lambda: train(layer, lambda net, x: (net(x).sum() + kept.square().sum(), 1)),
+        "kept_served_weight": lambda: ServingExport(
+            layer, Serving(example=X, independent_rows=True, predict=lambda _, x: x @ kept.T), ["weight"]
+        ),
+        "checkpointed": lambda: train(layer, lambda net, x: (checkpoint(net, x, use_reentrant=False).sum(), 1)),
+        "mixup": lambda: scaled(lambda: np.random.beta(1, 1)),
+        "rarely_skipped": lambda: scaled(lambda: random.random() > 1e-9),
+        "own_generator": lambda: scaled(lambda: torch.tensor(generator.random())),
+        "annealed": lambda: scaled(lambda: 1 + next(steps) / 1000),
         "independent": lambda: check(lambda _, x: x.softmax(1)),
         "masked": lambda: check(lambda _, x: x.sum(1), length=PADDED),
         "recurrent": lambda: check(lambda net, x: net(x[..., None])[0], nn.LSTM(1, 2, batch_first=True)),
@@ -107,7 +127,7 @@ def main() -> None:
             try:
                 case()
                 print(f"{name}: accepted")
-            except (ExportError, TypeError) as refusal:
+            except (ExportError, RuntimeError, TypeError) as refusal:
                 print(f"{name}: {refusal}")
         assert not list(Path(folder).iterdir()), "a refused export must leave no file"
 

@@ -41,7 +41,10 @@ class Network(nn.Module):
         if len(devices) > 1 or next(iter(devices)).type not in ("cpu", "cuda"):
             found = sorted(map(str, devices))
             raise ExportError(f"the weights must be on the CPU or on one CUDA device, were on {found}")
-        return devices.pop()
+        device = devices.pop()
+        if device.index:
+            raise ExportError(f"the weights must be on cuda:0, were on {device}: set CUDA_VISIBLE_DEVICES instead")
+        return device
 
     def call(self, weights: dict[str, Tensor], inputs: Sequence[Tensor]) -> Any:
         """Computes with other `weights`, which also receive the buffers that the network assigns."""

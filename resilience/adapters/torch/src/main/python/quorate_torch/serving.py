@@ -105,7 +105,8 @@ class ServingExport:
             if changed := self.network.changed_buffers(self.batch.of(few)):
                 raise ExportError(f"the network changes its buffers {changed} in evaluation mode")
             self.outputs = list(_named(self.network.call(self.network.weights(), self.batch.of(few))))
-            traced = trace(self._eager, self.weights, self.batch, self.typical)
+            changing = {name: weight for name, weight in self.network.weights().items() if name in trained}
+            traced = trace(self._eager, self.weights, self.batch, self.typical, changing)
             self.program = Guarded(traced, self.names, by_row=True)
             self.sizes = sorted({low, few, Size(few.rows, high.length), *traced.turning_points})
             for size in self.sizes:

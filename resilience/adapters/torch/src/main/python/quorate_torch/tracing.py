@@ -1,6 +1,7 @@
 """Records a function of tensors as a graph of PyTorch's basic operators."""
 
-from collections.abc import Callable, Sequence
+import contextlib
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,8 +11,10 @@ from torch import Tensor, fx
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.fx.experimental.proxy_tensor import make_fx
 from torch.fx.experimental.symbolic_shapes import DimDynamic, ShapeEnv, StatelessSymbolicContext
+from torch.nn.attention import SDPBackend, sdpa_kernel
 from torch.overrides import TorchFunctionMode
 
+from . import constants
 from .batch import Batch, Size
 from .errors import ExportError
 
@@ -46,6 +49,15 @@ class Trace:
         """Attention counts as random even without dropout. Seeding it needlessly does no harm."""
         return any(torch.Tag.nondeterministic_seeded in each.tags for each in self.operators())
 
+    def draws_on_cpu(self) -> bool:
+        """Returns whether the CPU's generator makes a tensor, which a CUDA graph would not repeat."""
+        return any(
+            torch.Tag.nondeterministic_seeded in getattr(node.target, "tags", ())
+            and isinstance(value := node.meta.get("val"), Tensor)
+            and value.is_cpu
+            for node in self.graph.graph.nodes
+        )
+
     def rounding(self) -> float:
         """Returns the relative error that the graph's least precise type can cause."""
         values = [node.meta.get("val") for node in self.graph.graph.nodes]
@@ -69,8 +81,25 @@ class _OneHotByIndex(TorchFunctionMode):
         return (classes.expand(*input.shape, -1).gather(-1, input.unsqueeze(-1)) == classes).long()
 
 
-def trace(function: Function, weights: Sequence[Tensor], batch: Batch, size: Size) -> Trace:
-    """Traces `function(*weights, *inputs)` with inputs of `size`, and computes nothing."""
+def trace(
+    function: Function, weights: Sequence[Tensor], batch: Batch, size: Size, trained: Mapping[str, Tensor]
+) -> Trace:
+    """Traces `function(*weights, *inputs)` with inputs of `size`, and computes nothing.
+
+    `trained` has the network's own tensors for the weights that will change.
+    """
+    # The attention of cuDNN refuses a length of 1, and a varying length counts as at least 2.
+    without_cudnn = [SDPBackend.FLASH_ATTENTION, SDPBackend.EFFICIENT_ATTENTION, SDPBackend.MATH]
+    with sdpa_kernel(without_cudnn) if batch.sequences and batch.smallest.length == 1 else contextlib.nullcontext():
+        first = _trace_once(function, weights, batch, size)
+        constants.require_no_weight(first.graph, trained)
+        with constants.refusing_other_generators():
+            second = _trace_once(function, weights, batch, size)
+    constants.require_equal(first.graph, second.graph)
+    return first
+
+
+def _trace_once(function: Function, weights: Sequence[Tensor], batch: Batch, size: Size) -> Trace:
     shapes = ShapeEnv()
     mode = FakeTensorMode(shape_env=shapes, allow_non_fake_inputs=True)
     fields: dict[sympy.Expr, str] = {}

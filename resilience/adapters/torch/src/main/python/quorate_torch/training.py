@@ -23,6 +23,11 @@ from .update import BLOCK, write_update
 
 RESULTS = ("the gradient", "the loss", "the weight")
 SERVING = "serving.pt2"
+# A repeated forward pass would use the initial weights, and draw other numbers for dropout.
+RECOMPUTATION = (
+    "activation checkpointing cannot be exported, nor can other hooks on saved tensors. Turn it off, and save"
+    " memory with a smaller batch and more shards"
+)
 
 
 def export_training(
@@ -48,6 +53,7 @@ def export_training(
 
     Raises:
         ExportError: if the network cannot be exported, or differs from eager PyTorch.
+        RuntimeError: from PyTorch, if the network uses activation checkpointing.
     """
     target = Path(folder)
     joined = Network(network, objective)
@@ -120,7 +126,8 @@ class _GradientExport:
     def _reached(self, names: Sequence[str]) -> list[str]:
         weights = self.network.weights()
         weights |= {name: weights[name].clone() for name in self.changed}
-        loss, _ = self._loss(weights, self.batch.of(self.few))
+        with torch.autograd.graph.disable_saved_tensors_hooks(RECOMPUTATION):
+            loss, _ = self._loss(weights, self.batch.of(self.few))
         if not loss.requires_grad:
             raise ExportError("the loss depends on no parameter that requires a gradient")
         gradients = torch.autograd.grad(loss, [weights[name] for name in names], allow_unused=True)
@@ -148,7 +155,8 @@ class _GradientExport:
 
     def write(self, path: Path, origin: package.Entries, *, exact: bool) -> None:
         batch, weights = self.batch, self.weights
-        traced = trace(self._step, weights, batch, batch.largest)
+        changing = {name: weight for name, weight in self.network.weights().items() if name in self.state}
+        traced = trace(self._step, weights, batch, batch.largest, changing)
         program = Guarded(traced, self.names, by_row=False)
         compiler.require_valid_example(program, weights, batch.of(self.few))
         # With fallback_random, dropout draws the numbers that eager PyTorch draws.
@@ -163,14 +171,14 @@ class _GradientExport:
             "exact": exact,
             "random": traced.is_random(),
             "threads": torch.get_num_threads(),
-            "tf32": torch.get_float32_matmul_precision() != "highest",
+            "tf32": torch.backends.cuda.matmul.fp32_precision == "tf32",
             "workingBytes": compiler.working_bytes(compiled, largest),
             **package.batch_entries(batch),
             **package.numbered("weight", self._weight_entries()),
             **package.numbered("guard", [{"name": each.message, "knowsRow": False} for each in program.guards]),
         }
         # PyTorch's deterministic operators cannot all be recorded.
-        records = not exact and graphs.can_be_recorded(compiled, largest)
+        records = not exact and not traced.draws_on_cpu() and graphs.can_be_recorded(compiled, largest)
         files = {"graphs.so": graphs.build_library(path.parent)} if records else {}
         package.complete(path, self.network.device(), entries | origin, weights, files)
 

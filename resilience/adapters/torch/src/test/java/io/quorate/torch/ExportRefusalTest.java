@@ -28,6 +28,14 @@ class ExportRefusalTest {
           recurrent       | accepted
           padding_row     | accepted
           valid_class     | accepted
+          kept_frozen_weight | accepted
+          kept_weight     | keeps its own reference to weight
+          kept_served_weight | keeps its own reference to weight
+          checkpointed    | activation checkpointing cannot be exported
+          mixup           | draws random numbers with Python or numpy
+          rarely_skipped  | draws random numbers with Python or numpy
+          own_generator   | a value of Python changes from call to call
+          annealed        | a value of Python changes from call to call
           trained_norm    | zeros behind a sequence of length
           padded_index    | the index -1 is outside embedding
           longest         | a row's answer changes if the row is alone
