@@ -46,7 +46,11 @@ final class GradientProgram {
   private final List<HostBuffer> figures = new ArrayList<>();
 
   private final Optional<CudaGraph> graph;
-  private long fullBatches;
+
+  /** True once a full batch has run. A cold library would spoil the recording of a graph. */
+  private boolean isWarm;
+
+  private boolean hasTriedToRecord;
   private boolean isRecorded;
 
   GradientProgram(
@@ -83,7 +87,8 @@ final class GradientProgram {
       List<DeviceTensor> arguments = new ArrayList<>(weights);
       arguments.addAll(uploader.upload(batch, rows, 1, scope));
       Supplier<List<DeviceTensor>> run = () -> program.run(arguments, results);
-      if (rows == maxRows && ++fullBatches == 2 && graph.isPresent()) {
+      if (rows == maxRows && isWarm && !hasTriedToRecord && graph.isPresent()) {
+        hasTriedToRecord = true;
         record(graph.get(), run);
       }
       boolean replays = rows == maxRows && isRecorded;
@@ -98,6 +103,7 @@ final class GradientProgram {
         figures.get(i).copyFrom(computed.get(i + 1));
       }
       device.await();
+      isWarm |= rows == maxRows;
       return new Replica.Gradient(
           checkedLoss(), new TorchVector(device, total.view(0, total.count())));
     }

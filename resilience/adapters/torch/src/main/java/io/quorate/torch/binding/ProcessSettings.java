@@ -15,6 +15,8 @@ import java.util.function.Supplier;
  * lacks them, so this class alone calls C++ functions, by their mangled names. Thread-safe.
  */
 public final class ProcessSettings {
+  private static final Object GENERATORS = new Object();
+
   private final NativeLibrary library;
   private final MemorySegment context;
   private final LongConsumer seeder;
@@ -24,16 +26,17 @@ public final class ProcessSettings {
   ProcessSettings(NativeLibrary library, boolean isGpu) {
     this.library = library;
     this.context = address("_ZN2at13globalContextEv");
-    if (isGpu) {
-      seeder = library.procedure("_ZN5torch4cuda11manual_seedEm", JAVA_LONG)::call;
-    } else {
-      // A generator is a pointer to its implementation.
-      MemorySegment generator =
-          address("_ZN2at6detail22getDefaultCPUGeneratorEv").reinterpret(8).get(ADDRESS, 0);
-      NativeFunction seed =
-          library.procedure("_ZN2at16CPUGeneratorImpl16set_current_seedEm", ADDRESS, JAVA_LONG);
-      seeder = value -> seed.call(generator, value);
-    }
+    // A generator is a pointer to its implementation.
+    MemorySegment generator =
+        address("_ZN2at6detail22getDefaultCPUGeneratorEv").reinterpret(8).get(ADDRESS, 0);
+    NativeFunction seed =
+        library.procedure("_ZN2at16CPUGeneratorImpl16set_current_seedEm", ADDRESS, JAVA_LONG);
+    LongConsumer onCpu = value -> seed.call(generator, value);
+    // A program for a GPU may draw on the CPU too, and copy the numbers.
+    this.seeder =
+        isGpu
+            ? onCpu.andThen(library.procedure("_ZN5torch4cuda11manual_seedEm", JAVA_LONG)::call)
+            : onCpu;
   }
 
   private MemorySegment address(String symbol) {
@@ -67,13 +70,17 @@ public final class ProcessSettings {
   }
 
   /** Runs an action while no other thread draws random numbers, as a graph's recording needs. */
-  public synchronized void withGenerator(Runnable action) {
-    action.run();
+  public void withGenerator(Runnable action) {
+    synchronized (GENERATORS) {
+      action.run();
+    }
   }
 
-  /** Runs a computation that has the device's only generator of random numbers to itself. */
-  public synchronized <T> T seeded(long seed, Supplier<T> computation) {
-    seeder.accept(seed);
-    return computation.get();
+  /** Runs a computation that has the process's generators of random numbers to itself. */
+  public <T> T seeded(long seed, Supplier<T> computation) {
+    synchronized (GENERATORS) {
+      seeder.accept(seed);
+      return computation.get();
+    }
   }
 }
