@@ -166,7 +166,7 @@ class PackageFileTest {
   void a_folder_without_pytorch_is_refused_with_the_remedy() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> Torch.load(folder))
-        .withMessageContainingAll(folder.toString(), "has no libtorch.so", "sys.prefix");
+        .withMessageContainingAll(folder.toString(), "has no libtorch.so", "torch.__path__[0]");
   }
 
   @Test

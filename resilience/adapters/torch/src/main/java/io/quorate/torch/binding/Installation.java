@@ -47,8 +47,8 @@ public final class Installation {
           Libtorch.locate(environment)
               .orElseThrow(() ->
                   new IllegalArgumentException(
-                      "it has no libtorch.so. Name the Python environment that has PyTorch for"
-                          + " Linux, as `python -c 'import sys; print(sys.prefix)'` prints it"));
+                      "it has no libtorch.so. Name the folder of PyTorch for Linux, as"
+                          + " `python -c 'import torch; print(torch.__path__[0])'` prints it"));
       if (loaded == null) {
         loaded = new Installation(folder);
       } else if (!loaded.folder.equals(folder)) {
