@@ -76,6 +76,9 @@ final class ReplicaFleet implements AutoCloseable {
   /** Runs with each batch that is read. */
   Runnable onBatch = () -> {};
 
+  /** Returns the batch in place of the usual one. */
+  UnaryOperator<Long> batchOf = UnaryOperator.identity();
+
   private final Job job;
   private final List<WatchedReplica> replicas = new ArrayList<>();
 
@@ -198,7 +201,7 @@ final class ReplicaFleet implements AutoCloseable {
     @Override
     public Long batch(long epoch, long step, int shard, int shards) {
       onBatch.run();
-      return WatchedReplica.BATCHES.batch(epoch, step, shard, shards);
+      return batchOf.apply(WatchedReplica.BATCHES.batch(epoch, step, shard, shards));
     }
 
     @Override

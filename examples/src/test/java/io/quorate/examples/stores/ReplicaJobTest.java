@@ -197,6 +197,26 @@ class ReplicaJobTest {
   }
 
   @Test
+  void a_source_that_refills_one_object_is_not_read_during_a_gradient() {
+    Long buffer = 1_000L;
+    try (ReplicaFleet job = new ReplicaFleet(1, "a", Job.of(3, 5))) {
+      job.batchOf = _ -> buffer;
+      List<String> calls = new ArrayList<>();
+      job.onBatch = () -> calls.add("batch");
+      job.fault =
+          (_, call) -> {
+            if (call == Call.GRADIENT) {
+              job.fleet.sim.takeTime(Duration.ofMillis(5));
+              calls.add("gradient");
+            }
+          };
+      job.finish();
+
+      assertThat(String.join("", calls)).isEqualTo("batchgradient".repeat(15));
+    }
+  }
+
+  @Test
   void a_changed_rate_outlasts_the_master_and_all_replicas() {
     List<String> digests = new ArrayList<>();
     for (boolean crashes : List.of(false, true)) {

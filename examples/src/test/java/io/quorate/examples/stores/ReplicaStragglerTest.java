@@ -85,6 +85,22 @@ class ReplicaStragglerTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"1, GRADIENT", "2, GRADIENT", "3, GRADIENT", "12, ADD"})
+  void the_job_outlives_any_one_hung_device_with_few_shards_or_in_an_addition(
+      int shards, Call call) {
+    Job brief = Job.of(shards, 40);
+    String expected = ReplicaFleet.alone(brief).digest();
+    for (String hung : List.of("a", "b", "c")) {
+      try (ReplicaFleet job = new ReplicaFleet(1, "a b c", brief)) {
+        job.runUntilStep(20);
+        delay(job, hung::equals, call, HOUR);
+
+        assertThat(digestWithin(job, MINUTE, hung)).as(hung).isEqualTo(expected);
+      }
+    }
+  }
+
   /** One of the two workers is next in the election. */
   @ParameterizedTest
   @ValueSource(ints = {0, 1})

@@ -33,6 +33,7 @@ final class WatchedReplica implements Replica<Long> {
     RESTORE,
     READ,
     WRITE,
+    ADD,
     ADD_BUCKET
   }
 
@@ -190,6 +191,7 @@ final class WatchedReplica implements Replica<Long> {
 
     @Override
     public void add(ReplicaVector other) {
+      enter(Call.ADD);
       open().add(inner(other));
     }
 

@@ -11,6 +11,10 @@ import java.util.Objects;
  * <p>Called by a worker's lanes, several threads at once, just before each gradient: what takes
  * long is best cached here. What is thrown fails the work as if the gradient function had.
  *
+ * <p>The worker of a {@link Replica} reads the next batch during a gradient, and may read one
+ * beyond the job's last step. So batches must share no buffer that a later call overwrites. Only a
+ * source that always returns the same object is never read ahead.
+ *
  * @param <B> a batch: what the {@link GradientFunction} takes
  */
 public interface BatchSource<B> {

@@ -4,7 +4,10 @@ package io.quorate.replication.training;
  * When an idle worker gets a copy of a slow one's work. The first result counts; with a pure
  * gradient function both are the same.
  *
- * @param quantile the share of a step's shards that must be done before copies are made; 0 to 1
+ * <p>Before the quantile is reached, a shard must be later by a further five times the median and
+ * the {@code workerTimeout}. A hung worker therefore does not stop a job of few shards either.
+ *
+ * @param quantile the share of a step's shards that must be done for prompt copies; 0 to 1
  * @param multiple how many times the median duration a shard must have taken; at least 1
  * @see <a href="https://research.google/pubs/pub62/">Dean and Ghemawat 2004, MapReduce, 3.6</a>
  */

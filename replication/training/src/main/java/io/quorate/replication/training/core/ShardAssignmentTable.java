@@ -16,6 +16,9 @@ import java.util.stream.IntStream;
  * speculative copy of a straggler's shard.
  */
 final class ShardAssignmentTable {
+  /** The further delay, in median durations, after which work is copied before the quantile. */
+  private static final int HUNG_MEDIANS = 5;
+
   /**
    * Work that was assigned.
    *
@@ -247,15 +250,20 @@ final class ShardAssignmentTable {
   }
 
   private Optional<Integer> suspiciouslySlow(NodeId worker, long nowNanos) {
+    if (measured == 0) {
+      return Optional.empty();
+    }
     // At the limit, the first missing shard holds up all others, however few are done.
     boolean blocked = limit < shards.length;
     boolean early = done < options.speculation().quantile() * shards.length || done == 0;
-    if (blocked ? measured == 0 : early) {
-      return Optional.empty();
-    }
-    int known = blocked ? measured : done;
+    int known = blocked || early ? measured : done;
+    long medianNanos = Stragglers.median(durations, known);
     // An overtaken replica must fetch the state, which costs more than a short shard's delay.
-    long graceNanos = Math.max(0, exchangeNanos - 2 * Stragglers.median(durations, known));
+    long graceNanos = Math.max(0, exchangeNanos - 2 * medianNanos);
+    if (early && !blocked) {
+      // A step of few shards never reaches the quantile while one of them hangs.
+      graceNanos += HUNG_MEDIANS * medianNanos + options.limits().workerTimeout().toNanos();
+    }
     return Stragglers.find(
         blocked ? Math.min(reduced + 1, limit) : shards.length,
         i -> shards[i].attempts,

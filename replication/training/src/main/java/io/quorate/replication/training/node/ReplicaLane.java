@@ -12,6 +12,7 @@ import io.quorate.replication.training.core.ByteArraySlice;
 import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -48,6 +49,10 @@ final class ReplicaLane<B> extends WorkerLane {
   private long step = -1;
   private Optional<Position> expected = Optional.empty();
   private CompletableFuture<Batch<B>> prefetched;
+
+  /** Reveals a source that refills one object, which must not be read during a gradient. */
+  private Optional<WeakReference<B>> lastRows = Optional.empty();
+
   private volatile String lastBatch = "none";
 
   /** Completes when the master no longer wants the present work. */
@@ -138,13 +143,18 @@ final class ReplicaLane<B> extends WorkerLane {
   }
 
   /** Expects the shards of the step before, in their order. */
-  private void prefetchAfter(Work work) {
+  private void prefetchAfter(Work work, B rows) {
     if (work.step() != step) {
       step = work.step();
       earlierShards = shards;
       shards = new ArrayList<>();
     }
     shards.add(work.shard());
+    boolean mayBeRefilled = lastRows.map(last -> last.refersTo(rows)).orElse(true);
+    lastRows = Optional.of(new WeakReference<>(rows));
+    if (mayBeRefilled) {
+      return;
+    }
     int next = earlierShards.indexOf(work.shard()) + 1;
     Position position =
         next > 0 && next < earlierShards.size()
@@ -172,7 +182,7 @@ final class ReplicaLane<B> extends WorkerLane {
           Loss loss = Objects.requireNonNull(gradient.loss(), "the replica returned no loss");
           return new Computed(loss, access.hold(gradient.sum()));
         });
-    prefetchAfter(work);
+    prefetchAfter(work, batch.rows);
     CompletableFuture<Void> ended =
         computed
             .handle((result, failure) -> {

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
@@ -113,8 +114,13 @@ final class ReplicaRound implements RoundSums.Arithmetic<ReplicaAccess.Vector> {
     vector.close();
   }
 
-  /** Completes once this member has the total. */
-  CompletableFuture<Void> exchange(ReplicaMessage.HolderRoster roster) {
+  /**
+   * Completes once this member has the total.
+   *
+   * @param inTime limits the wait for this member's own additions
+   */
+  CompletableFuture<Void> exchange(
+      ReplicaMessage.HolderRoster roster, UnaryOperator<CompletableFuture<Void>> inTime) {
     if (hasRoster || roster.holders().size() != tree.shards()) {
       return CompletableFuture.failedFuture(new RefusedException("the roster does not fit"));
     }
@@ -122,7 +128,8 @@ final class ReplicaRound implements RoundSums.Arithmetic<ReplicaAccess.Vector> {
     Map<Subtree, NodeId> parts = tree.parts(roster.holderIds());
     // A member that is alone need not wait for its additions, since the update follows them.
     return sums.judged()
-        .thenCompose(all -> roster.members().size() == 1 ? CompletableFuture.allOf() : sums.added())
+        .thenCompose(all ->
+            roster.members().size() == 1 ? CompletableFuture.allOf() : inTime.apply(sums.added()))
         .thenCompose(all -> room(parts))
         .thenCompose(room -> exchange(parts, room))
         .thenRun(() -> next = Optional.of(roster.next()));

@@ -76,6 +76,7 @@ public final class ReplicaSession {
 
   private TrainingRequestSender sender;
   private Optional<ReplicaRound> round = Optional.empty();
+  private long roundBeganNanos;
   private Optional<ReplicaSnapshot> newest = Optional.empty();
 
   /** The snapshot of the present state that other replicas copy. */
@@ -210,6 +211,7 @@ public final class ReplicaSession {
     }
     if (round.filter(own -> own.id().equals(id)).isEmpty()) {
       endRound();
+      roundBeganNanos = scope.nowNanos();
       ShardSumTree tree = ShardSumTree.of(options, false);
       round = Optional.of(new ReplicaRound(id, self, access, transfer, tree, this::serveParked));
     }
@@ -263,7 +265,8 @@ public final class ReplicaSession {
   private CompletableFuture<Void> exchange(ReplicaMessage.HolderRoster roster) {
     sender.meet(roster.members());
     return enter(roster.round())
-        .thenCompose(own -> caughtUp().thenCompose(ready -> own.exchange(roster)));
+        .thenCompose(
+            own -> caughtUp().thenCompose(ready -> own.exchange(roster, this::addedInTime)));
   }
 
   /** Completes when the replica has taken the last committed step, or fails with that step. */
@@ -273,16 +276,22 @@ public final class ReplicaSession {
 
   /** Keeps totals from piling up behind a slow gradient that no longer counts. */
   private CompletableFuture<Void> caughtUp() {
-    if (applied.isDone()) {
-      return applied;
+    return within(patienceNanos(), applied, "the replica has not yet taken the last step");
+  }
+
+  /** The other members would wait for ever. Additions may take as long as the round before them. */
+  private CompletableFuture<Void> addedInTime(CompletableFuture<Void> added) {
+    long nanos = patienceNanos() + scope.nowNanos() - roundBeganNanos;
+    return within(nanos, added, "the replica has not yet added its gradients");
+  }
+
+  private CompletableFuture<Void> within(long nanos, CompletableFuture<Void> call, String problem) {
+    if (call.isDone()) {
+      return call;
     }
-    CompletableFuture<Void> ready = applied.copy();
+    CompletableFuture<Void> ready = call.copy();
     EventLoop.Timer limit =
-        scope.schedule(
-            patienceNanos(),
-            () ->
-                ready.completeExceptionally(
-                    new RefusedException("the replica has not yet taken the last step")));
+        scope.schedule(nanos, () -> ready.completeExceptionally(new RefusedException(problem)));
     return ready.whenComplete((done, failure) -> limit.cancel());
   }
 
