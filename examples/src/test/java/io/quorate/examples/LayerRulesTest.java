@@ -230,7 +230,7 @@ class LayerRulesTest {
               "range copies and segment windows",
           "io.quorate.consensus.raft.node.snapshot.SnapshotDownload", "its range copy",
           "io.quorate.replication.checkpoint.CheckpointPeers", "its range copies",
-          "io.quorate.replication.parameters.node.SnapshotHandoff", "its range copy",
+          "io.quorate.replication.parameters.node.SnapshotChannel", "its range copies",
           "io.quorate.models.RegistryMessenger", "the range copy of a download");
 
   /** The top-level classes above the network that make a call of {@code ban}. */

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
+import io.quorate.replication.checkpoint.CheckpointArchive;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.parameters.Lookup;
 import io.quorate.replication.parameters.ParameterOptions;
@@ -112,7 +115,17 @@ class ClusterTrainingTest {
   }
 
   private static Node withTables(Cluster cluster, boolean trains, ParameterOptions options) {
-    CheckpointStore checkpoints = CheckpointStore.open(cluster, "ranker");
+    return withTables(cluster, trains, options, CheckpointStore.open(cluster, "ranker"));
+  }
+
+  private static Node withArchive(Cluster cluster, CheckpointArchive archive) {
+    CheckpointOptions options = CheckpointOptions.defaults();
+    return withTables(
+        cluster, true, TABLES, CheckpointStore.open(cluster, "ranker", options, archive));
+  }
+
+  private static Node withTables(
+      Cluster cluster, boolean trains, ParameterOptions options, CheckpointStore checkpoints) {
     ParameterStore tables = ParameterStore.open(cluster, OPTIONS, options);
     if (!trains) {
       return new Node(null, tables, checkpoints);
@@ -367,6 +380,79 @@ class ClusterTrainingTest {
       fleet.restartAll();
       fleet.await(fleet.on("c").job.model());
       assertThat(rowsOn(fleet, "c")).containsExactly(expected);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_new_cluster_has_the_archived_rows_of_a_finished_job_on_two_disks() {
+    MemoryBucket bucket = new MemoryBucket();
+    float[] expected;
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      reportOf(fleet, Node::job);
+      fleet.running().stream()
+          .map(name -> fleet.on(name).checkpoints.whenArchived())
+          .toList()
+          .forEach(fleet::await);
+      expected = rowsOn(fleet, "a");
+    }
+
+    try (var fleet = new Fleet<>(6, "x y z", cluster -> withArchive(cluster, bucket))) {
+      assertThat(fleet.await(fleet.on("x").job.model()).step()).isEqualTo(STEPS);
+      assertThat(rowsOn(fleet, "y")).containsExactly(expected);
+      assertThat(
+              fleet.await(fleet.on("z").tables.exportRows(ITEMS, OutputStream.nullOutputStream())))
+          .isEqualTo(KEYS);
+
+      bucket.shards.keySet().removeIf(key -> key.contains("quorate-rows"));
+      fleet.node(fleet.report("x", "tables").text("leader")).wipe();
+      assertThat(rowsOn(fleet, fleet.running().getFirst())).containsExactly(expected);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_standby_restores_lost_rows_from_a_slow_archive() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      reportOf(fleet, Node::job);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).checkpoints.whenArchived()));
+      float[] expected = rowsOn(fleet, "a");
+      bucket.beforeRead =
+          name -> fleet.sim.takeTime(Duration.ofMillis(name.contains("rows-") ? 40_000 : 1));
+      for (String name : List.of("a", "b")) {
+        var storage = fleet.node(name).environment().storage();
+        String folder = "parameters/job-ranker";
+        storage.list(folder).forEach(file -> storage.delete(folder + "/" + file));
+      }
+      fleet.restartAll();
+      fleet.run(300);
+
+      assertThat(rowsOn(fleet, "c")).containsExactly(expected);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_node_without_the_tables_publishes_no_checkpoint_and_waits_for_the_trainers() {
+    MemoryBucket bucket = new MemoryBucket();
+    Function<Cluster, Node> open =
+        cluster ->
+            cluster.environment().self().equals(NodeId.of("c"))
+                ? new Node(
+                    null,
+                    null,
+                    CheckpointStore.open(cluster, "ranker", CheckpointOptions.defaults(), bucket))
+                : withArchive(cluster, bucket);
+    try (var fleet = new Fleet<>(5, "a b c", open)) {
+      bucket.beforeWrite = _ -> fleet.sim.takeTime(Duration.ofSeconds(2));
+      fleet.await(fleet.on("a").job.model());
+      CheckpointId last = fleet.await(fleet.on("c").checkpoints.latest()).orElseThrow().id();
+      assertThat(bucket.list()).doesNotContain(last);
+
+      fleet.await(fleet.on("c").checkpoints.whenArchived());
+      assertThat(bucket.list()).contains(last);
+      assertThat(bucket.shards.keySet()).anyMatch(key -> key.startsWith(last + "/quorate-rows/"));
     }
   }
 

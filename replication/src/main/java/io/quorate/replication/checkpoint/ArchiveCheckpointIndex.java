@@ -2,6 +2,7 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.StorageException;
+import java.io.ByteArrayOutputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -10,6 +11,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
@@ -22,8 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The checkpoints in an archive, by job. {@link #newestFirst}, {@link #highestSequence}, {@link
- * #info} and {@link #markIntact} are as thread-safe as the archive; the other methods belong to one
- * thread at a time.
+ * #info}, {@link #rowsOf}, {@link #read} and {@link #markIntact} are as thread-safe as the archive;
+ * the other methods belong to one thread at a time.
  */
 final class ArchiveCheckpointIndex {
   private static final Logger log = LoggerFactory.getLogger(ArchiveCheckpointIndex.class);
@@ -92,11 +94,32 @@ final class ArchiveCheckpointIndex {
   }
 
   /**
-   * Reads a manifest.
+   * Reads a manifest, and returns it as the nodes have it.
    *
    * @throws StorageException if the manifest is damaged or was written by a newer release
    */
   CheckpointInfo info(CheckpointId id) throws IOException {
+    return ArchiveRowIndex.plain(stored(id));
+  }
+
+  /** Reads the index of a checkpoint's embedding rows; empty if it was archived without any. */
+  Optional<ArchiveRowIndex> rowsOf(CheckpointId id) throws IOException {
+    Optional<ShardInfo> index = ArchiveRowIndex.shardIn(stored(id));
+    return index.isEmpty()
+        ? Optional.empty()
+        : Optional.of(ArchiveRowIndex.decode(read(id, index.get())));
+  }
+
+  /** Reads and verifies a shard that fits into memory. */
+  byte[] read(CheckpointId id, ShardInfo shard) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream(Math.toIntExact(shard.bytes()));
+    transfers.download(id, shard, out);
+    byte[] bytes = out.toByteArray();
+    requireIntact(id, shard, ShardDigest.of(shard.name(), bytes));
+    return bytes;
+  }
+
+  private CheckpointInfo stored(CheckpointId id) throws IOException {
     byte[] manifest = archive.readManifest(id);
     if (ManifestCodec.isNewer(manifest)) {
       throw new StorageException(
@@ -136,14 +159,14 @@ final class ArchiveCheckpointIndex {
 
   /** Records that all shards of a checkpoint were uploaded or downloaded. */
   void markIntact(CheckpointInfo info) {
-    intact.put(info.id(), info);
+    intact.put(info.id(), ArchiveRowIndex.plain(info));
   }
 
   /** Compares with an existing manifest. A damaged one throws: it may be damaged in transit. */
   private boolean isStored(CheckpointInfo info) throws IOException {
     boolean isSame = false;
     try {
-      isSame = info(info.id()).equals(info);
+      isSame = info(info.id()).equals(ArchiveRowIndex.plain(info));
       return isSame;
     } finally {
       if (!isSame) {
@@ -264,7 +287,7 @@ final class ArchiveCheckpointIndex {
     List<CheckpointId> ids = newestFirst();
     List<CheckpointId> own = select(job, ids, failures);
     int newestIntact = 0;
-    while (newestIntact < own.size() - 1 && !isIntact(own.get(newestIntact))) {
+    while (newestIntact < own.size() - 1 && !isIntact(own.get(newestIntact), true)) {
       newestIntact++;
     }
     deletions.keySet().removeAll(own);
@@ -281,13 +304,23 @@ final class ArchiveCheckpointIndex {
   }
 
   /** Reads every byte of a checkpoint, unless it is known to be intact. */
-  private boolean isIntact(CheckpointId id) throws IOException {
-    if (intact.containsKey(id)) {
-      return true;
-    }
+  private boolean isIntact(CheckpointId id, boolean withRows) throws IOException {
+    return intact.containsKey(id) || verify(id, withRows);
+  }
+
+  /** Reads every byte of a checkpoint, and returns whether it is intact. */
+  boolean verify(CheckpointId id, boolean withRows) throws IOException {
+    intact.remove(id);
     try {
       CheckpointInfo info = info(id);
-      for (ShardInfo shard : info.shards()) {
+      List<ShardInfo> shards = new ArrayList<>(info.shards());
+      if (withRows && ArchiveRowIndex.snapshotOf(info).isPresent()) {
+        rowsOf(id)
+            .ifPresentOrElse(
+                rows -> shards.addAll(rows.parts()),
+                () -> log.warn("an earlier release archived a checkpoint without rows id={}", id));
+      }
+      for (ShardInfo shard : shards) {
         ShardDigest digest = new ShardDigest();
         transfers.download(id, shard, digest);
         requireIntact(id, shard, digest.finish(shard.name()));
@@ -305,22 +338,25 @@ final class ArchiveCheckpointIndex {
    * another writer, and the archive may have lost objects.
    *
    * @param isOwn true if this node has saved the checkpoint. Then a shard that cannot be read
-   *     counts as damaged. Other nodes may lack the right to upload, and get the exception
+   *     counts as damaged. Other nodes may lack the right to upload, and get the exception. They do
+   *     not read the embedding rows, which would multiply a large download
    * @throws IOException if the manifest cannot be read: an upload would not replace it
    */
   boolean hasIntact(CheckpointInfo local, boolean isOwn) throws IOException {
-    if (local.equals(intact.get(local.id()))) {
+    // A node of 0.4.0 has downloaded the index of the rows as one more shard.
+    CheckpointInfo plain = ArchiveRowIndex.plain(local);
+    if (plain.equals(intact.get(local.id()))) {
       return true;
     }
     try {
-      if (!info(local.id()).equals(local)) {
+      if (!info(local.id()).equals(plain)) {
         return false;
       }
     } catch (FileNotFoundException | NoSuchFileException e) {
       return false;
     }
     try {
-      return isIntact(local.id());
+      return isIntact(local.id(), isOwn);
     } catch (IOException e) {
       if (!isOwn) {
         throw e;

@@ -111,9 +111,7 @@ final class ArchivePinTable {
   private static Mark mark(CheckpointId id, int change, Optional<String> holder) {
     String text = "1 " + id + " " + change + holder.map(its -> " " + its).orElse("");
     byte[] content = text.getBytes(StandardCharsets.UTF_8);
-    ShardDigest digest = new ShardDigest();
-    digest.update(content, 0, content.length);
-    ShardInfo plain = digest.finish("quorate-pin-" + change);
+    ShardInfo plain = ShardDigest.of("quorate-pin-" + change, content);
     String name =
         plain.name() + (holder.isEmpty() ? "" : "-" + plain.sha256().substring(0, HASH_DIGITS));
     return new Mark(

@@ -8,10 +8,13 @@ import io.quorate.core.argument.Text;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.storage.StorageException;
+import io.quorate.replication.checkpoint.ArchiveUploader.Outcome;
+import io.quorate.replication.cluster.TableRowRegistry;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Queue;
@@ -32,7 +35,8 @@ import org.slf4j.LoggerFactory;
  * ArchiveDownloader} do the work on executors.
  *
  * <p>A failed upload is retried with pauses of up to 16 s, and resumes at the first missing part. A
- * newer save replaces it after five more retries.
+ * newer save replaces it after five more retries. {@link ArchiveRowTransfer} uploads the
+ * checkpoints of jobs with embedding tables.
  */
 final class ArchiveScheduler {
   private static final Logger log = LoggerFactory.getLogger(ArchiveScheduler.class);
@@ -50,6 +54,9 @@ final class ArchiveScheduler {
   /** An archive may buffer a part of several megabytes, and read nothing while it sends that. */
   private static final long DRAIN_STALL_NANOS = 30_000_000_000L;
 
+  /** The time for which a waiter allows the nodes that hold embedding rows to return. */
+  private static final long MISSING_ROWS_NANOS = 60_000_000_000L;
+
   private static final String STEP = "checkpoint_archived_step";
 
   /** The time in hundredths of a second has the 12 digits of an id until the year 2286. */
@@ -59,6 +66,7 @@ final class ArchiveScheduler {
   private final ArchiveCheckpointIndex archived;
   private final ArchiveUploader uploads;
   private final ArchiveDownloader downloads;
+  private final ArchiveRowTransfer rows;
   private final CheckpointFiles files;
   private final Scope scope;
   private final Executor uploading;
@@ -100,6 +108,9 @@ final class ArchiveScheduler {
 
   /** True if a comparison was requested since the last one began. */
   private boolean isComparisonDue;
+
+  /** For entries of {@link #waiting} whose last attempt lacked rows: the first such failure. */
+  private final Map<CheckpointId, Long> rowsMissingSinceNanos = new TreeMap<>();
 
   private final List<Waiter> waiters = new ArrayList<>();
 
@@ -143,6 +154,13 @@ final class ArchiveScheduler {
     this.uploading = environment.blockingExecutor(name + "-archive");
     this.downloading =
         archive.isThreadSafe() ? environment.blockingExecutor(name + "-download") : uploading;
+    this.rows =
+        new ArchiveRowTransfer(
+            TableRowRegistry.of(environment),
+            scope,
+            uploads,
+            archived,
+            new ArchiveRowTransfer.Lanes(uploading, downloading));
     this.metrics = environment.metrics();
     this.labels = new String[] {"directory", options.directory()};
     metrics.describe(STEP, "Step of the newest checkpoint that was archived here since the start.");
@@ -151,6 +169,11 @@ final class ArchiveScheduler {
     scope.schedule(TIMEOUT_NANOS, this::releaseSaves);
     files.onPinChanged(this::pinChanged);
     compare(0);
+  }
+
+  /** The embedding rows in the archive. Thread-safe. */
+  TableRowRegistry.Archive rows() {
+    return rows;
   }
 
   /** Copies a change of a pin to the archive, as {@link ArchivePinUploader#changed}. Blocks. */
@@ -369,10 +392,13 @@ final class ArchiveScheduler {
   private void attempt(Upload upload, boolean isNewest) {
     CheckpointId id = upload.info.id();
     files.busy().hold(id);
-    watch("upload of " + id, uploading, () -> uploads.upload(upload.info))
-        .whenComplete((isArchived, failure) -> {
+    ArchiveRowIndex.snapshotOf(upload.info)
+        .map(snapshot -> rows.upload(upload.info, snapshot))
+        .orElseGet(() -> watch("upload of " + id, uploading, () -> uploads.upload(upload.info)))
+        .whenComplete((outcome, failure) -> {
           // Only reserved during a pause: a save on a full disk may need the space.
           files.busy().release(id);
+          noteMissingRows(id, FailureInspector.cause(failure));
           if (failure != null) {
             String reason = FailureInspector.cause(failure).toString();
             log.warn("checkpoint not archived id={} reason={}", id, reason);
@@ -380,9 +406,35 @@ final class ArchiveScheduler {
             return;
           }
           failures = 0;
-          ended(withListener(upload), isNewest, isArchived);
+          if (outcome == Outcome.REPLACED) {
+            remove(upload.info);
+          } else {
+            ended(withListener(upload), isNewest, outcome == Outcome.ARCHIVED);
+          }
           proceed(upload);
         });
+  }
+
+  /** Fails the waiters for rows that may be gone for good. The upload is still repeated. */
+  private void noteMissingRows(CheckpointId id, Throwable failure) {
+    rowsMissingSinceNanos
+        .keySet()
+        .removeIf(other -> waiting.values().stream().noneMatch(its -> its.info.id().equals(other)));
+    if (!(failure instanceof ArchiveRowTransfer.RowsUnavailableException)) {
+      rowsMissingSinceNanos.remove(id);
+      return;
+    }
+    long sinceNanos = rowsMissingSinceNanos.computeIfAbsent(id, _ -> scope.nowNanos());
+    if (scope.nowNanos() - sinceNanos >= MISSING_ROWS_NANOS) {
+      List.copyOf(waiters).stream()
+          .filter(waiter -> waiter.needed.keySet().stream().anyMatch(key -> isWaiting(key, id)))
+          .forEach(waiter -> waiter.result.completeExceptionally(failure));
+      waiters.removeIf(waiter -> waiter.result.isDone());
+    }
+  }
+
+  private boolean isWaiting(String key, CheckpointId id) {
+    return waiting.containsKey(key) && waiting.get(key).info.id().equals(id);
   }
 
   /**
@@ -442,6 +494,13 @@ final class ArchiveScheduler {
       copyPins();
       deleteOld(upload.info);
     }
+    remove(upload.info);
+  }
+
+  /** Removes a checkpoint, and older ones of its job, from the queue and from all waiters. */
+  private void remove(CheckpointInfo ended) {
+    CheckpointId id = ended.id();
+    String job = Retention.jobOf(ended);
     BiPredicate<String, Upload> hasEnded =
         (key, other) ->
             other.info.id().equals(id) || (key.equals(job) && other.info.id().compareTo(id) < 0);
@@ -507,7 +566,9 @@ final class ArchiveScheduler {
    */
   CompletableFuture<Void> drain() {
     CompletableFuture<Void> over = new CompletableFuture<>();
-    waiters.add(new Waiter(new TreeMap<>(waiting), over));
+    NavigableMap<String, Upload> possible = new TreeMap<>(waiting);
+    possible.values().removeIf(upload -> rows.lacksTables(upload.info));
+    waiters.add(new Waiter(possible, over));
     settle((key, upload) -> false);
     drain(new TransferStallDetector(scope, DRAIN_STALL_NANOS), archived.transfers().bytes(), over);
     return over;

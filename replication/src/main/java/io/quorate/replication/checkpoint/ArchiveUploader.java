@@ -48,6 +48,15 @@ final class ArchiveUploader {
    */
   record Missing(List<CheckpointInfo> newest, List<CheckpointInfo> pinned) {}
 
+  /** The end of an upload that is not repeated. */
+  enum Outcome {
+    ARCHIVED,
+    /** The upload has failed, and another attempt would not help. */
+    LOST,
+    /** The rows are not available, and the archive has a newer checkpoint of the job. */
+    REPLACED
+  }
+
   ArchiveUploader(
       CheckpointArchive archive,
       ArchiveCheckpointIndex archived,
@@ -140,26 +149,71 @@ final class ArchiveUploader {
     return true;
   }
 
-  /** Uploads a checkpoint; returns false if that has failed and another attempt would not help. */
-  boolean upload(CheckpointInfo info) throws IOException {
-    CheckpointId id = info.id();
-    if (!files.isCommitted(id)) {
+  /** The outcome for a checkpoint that is deleted here, or that any node has archived by now. */
+  Optional<Outcome> outcomeWithoutUpload(CheckpointInfo info) throws IOException {
+    if (archived.newestFirst().contains(info.id()) && archived.hasIntact(info, isOwn(info))) {
+      return Optional.of(uploaded(info));
+    }
+    return isDeleted(info.id()) ? Optional.of(Outcome.LOST) : Optional.empty();
+  }
+
+  /** Returns whether a checkpoint has no pin, and the archive has a newer one of its job. */
+  boolean isReplaced(CheckpointInfo info) throws IOException {
+    return !files.pinned(info.id()) && !isMissingAsNewest(info, false, archived.newestFirst());
+  }
+
+  /** Uploads {@code content} as a shard of {@code info} that is not on this node's disk. */
+  ShardInfo put(CheckpointInfo info, String name, byte[] content) throws IOException {
+    ShardInfo shard = ShardDigest.of(name, content);
+    try {
+      archived.transfers().upload(info.id(), shard, ShardSource.of(content));
+    } catch (IOException e) {
+      makeRoomIfFull(info, e);
+      throw e;
+    }
+    return shard;
+  }
+
+  /** Uploads a checkpoint whose embedding rows are in the archive already. */
+  Outcome uploadWithRows(CheckpointInfo info, ArchiveRowIndex rows) throws IOException {
+    boolean hasManifest = archived.newestFirst().contains(info.id());
+    ShardInfo index = put(info, ArchiveRowIndex.NAME, rows.encode());
+    Outcome outcome = upload(info, ArchiveRowIndex.naming(info, Optional.of(index)));
+    // An existing manifest stays, and may name damaged parts that came from other nodes.
+    return outcome == Outcome.ARCHIVED && hasManifest && !archived.verify(info.id(), true)
+        ? Outcome.LOST
+        : outcome;
+  }
+
+  private boolean isDeleted(CheckpointId id) {
+    boolean isDeleted = !files.isCommitted(id);
+    if (isDeleted) {
       log.warn("checkpoint was deleted before it was archived id={}", id);
-      return false;
+    }
+    return isDeleted;
+  }
+
+  /** Uploads a checkpoint without embedding rows. */
+  Outcome upload(CheckpointInfo info) throws IOException {
+    return upload(info, info);
+  }
+
+  private Outcome upload(CheckpointInfo info, CheckpointInfo manifest) throws IOException {
+    CheckpointId id = info.id();
+    if (isDeleted(id)) {
+      return Outcome.LOST;
     }
     try {
       for (ShardInfo shard : info.shards()) {
         archived.transfers().upload(id, shard, out -> files.copy(id, shard, out));
       }
-      if (!archived.commit(info)) {
+      if (!archived.commit(manifest)) {
         // Saved by another node of this name, or by this one before it lost its disk.
         log.error("archive has a different checkpoint with this id id={}", id);
-        return false;
+        return Outcome.LOST;
       }
     } catch (IOException e) {
-      if (e.getCause() instanceof NoSpaceException) {
-        makeRoom(info);
-      }
+      makeRoomIfFull(info, e);
       throw e;
     } catch (StorageException e) {
       CheckpointVerdict verdict = files.judge(id);
@@ -167,18 +221,26 @@ final class ArchiveUploader {
         throw e;
       }
       log.error("checkpoint is damaged on this node and is not archived id={}", id, e);
-      return false;
+      return Outcome.LOST;
     }
+    return uploaded(info);
+  }
+
+  private Outcome uploaded(CheckpointInfo info) {
+    CheckpointId id = info.id();
     nextDeletionNanos.remove(Retention.jobOf(info));
     files.markArchived(id);
     if (files.pinned(id)) {
       pins.changed(id, Optional.empty());
     }
-    return true;
+    return Outcome.ARCHIVED;
   }
 
   /** Deletes unfinished uploads, and a checkpoint if that has not helped the last attempt. */
-  private void makeRoom(CheckpointInfo refused) {
+  private void makeRoomIfFull(CheckpointInfo refused, IOException failure) {
+    if (!(failure.getCause() instanceof NoSpaceException)) {
+      return;
+    }
     String job = Retention.jobOf(refused);
     long now = environment.clock().monotonicNanos();
     Long due = nextDeletionNanos.putIfAbsent(job, now);

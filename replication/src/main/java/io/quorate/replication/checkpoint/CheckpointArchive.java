@@ -16,7 +16,8 @@ import java.util.List;
  * deleted. Any other {@code IOException} means that the archive cannot be reached.
  *
  * <p>Pins are small shards whose names begin with {@code quorate-pin-}. They are written after the
- * manifest, and often read although they are missing.
+ * manifest, and often read although they are missing. The rows of embedding tables are shards whose
+ * names begin with {@code quorate-rows}. They are written before the manifest.
  */
 public interface CheckpointArchive {
   /** Lists the checkpoints with a manifest, in any order. */

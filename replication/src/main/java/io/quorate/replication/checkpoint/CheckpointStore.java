@@ -144,6 +144,10 @@ public interface CheckpointStore extends Lifecycle {
    * <p>Fails as a running save does. Fails with {@link io.quorate.core.RefusedException} if the
    * store is closed first, or if one of these checkpoints cannot be uploaded, for example because
    * another writer used its id.
+   *
+   * <p>A checkpoint of a job with embedding tables is uploaded with its rows, by a node that has
+   * the tables open. The call is refused once this node has failed to read those rows for a minute.
+   * A checkpoint that release 0.4.0 has archived stays without rows, and fails no call.
    */
   CompletableFuture<Void> whenArchived();
 

@@ -189,7 +189,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   private void offerToJobs(JobPlacement placement) {
-    JobStoreRegistry.Entry entry = new JobStoreRegistry.Entry(host.id().name(), this, placement);
+    JobStoreRegistry.Entry entry =
+        new JobStoreRegistry.Entry(
+            host.id().name(), this, placement, archiver.map(ArchiveScheduler::rows));
     host.ownLast(JobStoreRegistry.of(environment).add(entry));
   }
 

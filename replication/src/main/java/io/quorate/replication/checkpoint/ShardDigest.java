@@ -12,6 +12,13 @@ final class ShardDigest extends OutputStream {
   private final MessageDigest sha = ManifestCodec.sha256();
   private long bytes;
 
+  /** Describes {@code content} as the shard {@code name}. */
+  static ShardInfo of(String name, byte[] content) {
+    ShardDigest digest = new ShardDigest();
+    digest.update(content, 0, content.length);
+    return digest.finish(name);
+  }
+
   @Override
   public void write(int b) {
     update(new byte[] {(byte) b}, 0, 1);

@@ -34,7 +34,11 @@ public final class JobStoreRegistry {
   }
 
   /** An open store, with the name that operators see. */
-  public record Entry(String name, Lifecycle store, Placement placement) {}
+  public record Entry(
+      String name,
+      Lifecycle store,
+      Placement placement,
+      Optional<TableRowRegistry.Archive> archive) {}
 
   private final List<Entry> entries = new CopyOnWriteArrayList<>();
 

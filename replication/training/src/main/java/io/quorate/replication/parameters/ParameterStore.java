@@ -41,8 +41,11 @@ import java.util.function.Supplier;
  * <p>A job is refused if it omits a table that has rows, or changes a table's width or optimizer,
  * or the number of slots. Imports and exports continue when nodes fail, join or leave.
  *
- * <p>The rows are not in the checkpoint store, so neither its archive nor {@code whenArchived}
- * covers them. A master whose nodes lack the rows of its checkpoint fails after the step timeout.
+ * <p>If the checkpoint store has an archive, it uploads the rows and their optimizer's state with
+ * each checkpoint. Keep the tables open on all nodes until {@link CheckpointStore#whenArchived} has
+ * completed. A master, or {@link #serve}, restores missing rows from the archive: at once if the
+ * nodes have none, and otherwise after the step timeout. The nodes need room for twice their rows
+ * meanwhile. If the archive lacks the rows too, the master fails after the step timeout.
  */
 public final class ParameterStore implements Lifecycle {
   private final ParameterNode node;
@@ -91,7 +94,8 @@ public final class ParameterStore implements Lifecycle {
    * Leads the tables in {@code term}: assigns the rows to nodes from now on.
    *
    * @param term the term of the master
-   * @param checkpoints the store for the state of the job; the caller closes it
+   * @param checkpoints the store for the state of the job; the caller closes it. Rows are restored
+   *     from its archive only if {@code CheckpointStore.open} has returned this instance
    * @return the checkpoints for the {@code TrainingMaster}, which name the corresponding rows. The
    *     master begins once all rows are restored from the newest checkpoint
    */

@@ -5,6 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.BatchSource;
@@ -47,6 +48,10 @@ final class SimulatedTables implements AutoCloseable {
   static final ParameterTable LINE =
       ParameterTable.of("line", 5).withOptimizer(RowOptimizer.adagrad(0.1));
 
+  /** Used only if the options have it: all its rows take about 19 MB. */
+  static final ParameterTable WIDE =
+      ParameterTable.of("wide", 4_096).withOptimizer(RowOptimizer.adam(0.1));
+
   /** The components of an ordinary node. */
   record Part(ParameterStore store, TrainingWorker worker) implements AutoCloseable {
     @Override
@@ -81,7 +86,27 @@ final class SimulatedTables implements AutoCloseable {
 
   CompletableFuture<Optional<TrainingModel>> served;
 
+  private final Optional<CheckpointArchive> archive;
+
+  /** The checkpoints of the present master. */
+  CheckpointStore checkpoints;
+
+  /** The last step of the next master. */
+  long steps;
+
   SimulatedTables(long seed, SyncPolicy sync, int nodes, ParameterOptions options) {
+    this(seed, sync, nodes, options, Optional.empty(), STEPS);
+  }
+
+  SimulatedTables(
+      long seed,
+      SyncPolicy sync,
+      int nodes,
+      ParameterOptions options,
+      Optional<CheckpointArchive> archive,
+      long steps) {
+    this.archive = archive;
+    this.steps = steps;
     this.sim = Simulation.seeded(seed);
     this.options = options;
     this.training =
@@ -156,7 +181,7 @@ final class SimulatedTables implements AutoCloseable {
   private void checkFresh(long[] batch, Rows rows, long step) {
     long bound =
         training.sync() instanceof SyncPolicy.BoundedStaleness bounded ? bounded.steps() : 0;
-    if (training.sync() instanceof SyncPolicy.Async || step <= bound) {
+    if (training.sync() instanceof SyncPolicy.Async || step <= bound || step > STEPS) {
       return;
     }
     int[] least = usesBefore(step - bound);
@@ -197,11 +222,18 @@ final class SimulatedTables implements AutoCloseable {
    *     to its row
    */
   private record Model(float weight, SimulatedTables job) implements RowGradientFunction<long[]> {
+    private boolean isWide() {
+      return job.options.tables().contains(WIDE);
+    }
+
     @Override
     public void keys(long[] batch, RowKeys keys) {
       for (long key : batch) {
         keys.add(COUNTS, key);
         keys.add(LINE, key * 7);
+        if (isWide()) {
+          keys.add(WIDE, key);
+        }
       }
     }
 
@@ -215,6 +247,9 @@ final class SimulatedTables implements AutoCloseable {
       float[] sums = rows.gradientSums(LINE);
       for (int i = 0; i < batch.length; i++) {
         counts[rows.offset(COUNTS, i)] -= weight;
+        if (isWide()) {
+          rows.gradientSums(WIDE)[rows.offset(WIDE, i) + (int) context.step()] += 1;
+        }
         int at = rows.offset(LINE, i);
         for (int k = 0; k < 5; k++) {
           float error = values[at + k] - (batch[i] % 13) * 0.1f * k - parameters[0];
@@ -229,7 +264,11 @@ final class SimulatedTables implements AutoCloseable {
 
   private Head startMaster(Environment env) {
     connect(env);
-    CheckpointStore checkpoints = CheckpointStore.open(env, CheckpointOptions.in("checkpoints"));
+    CheckpointOptions folder = CheckpointOptions.in("checkpoints");
+    checkpoints =
+        archive
+            .map(its -> CheckpointStore.open(env, folder, its))
+            .orElseGet(() -> CheckpointStore.open(env, folder));
     ParameterStore store =
         ParameterStore.open(env, training, options.withMemoryBytes(0), () -> Optional.of(MASTER));
     if (servesOnly) {
@@ -240,7 +279,7 @@ final class SimulatedTables implements AutoCloseable {
         TrainingMaster.builder(env, training, Optimizer.sgd(0.001))
             .term(++term)
             .initial(new float[1])
-            .steps(STEPS)
+            .steps(steps)
             .checkpoints(store.lead(term, checkpoints))
             .listener(TrainingListener.NONE)
             .open();

@@ -2,26 +2,17 @@ package io.quorate.replication.training;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.checkpoint.ShardInfo;
-import io.quorate.replication.checkpoint.ShardSource;
-import java.io.ByteArrayOutputStream;
-import java.io.FileNotFoundException;
-import java.io.IOException;
-import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /** The best checkpoint of a job follows it to an empty disk. */
 class ArchivedBestTest {
-  private final Bucket bucket = new Bucket();
+  private final MemoryBucket bucket = new MemoryBucket();
 
   /** Continues the job on an empty disk, and returns the step of its best checkpoint. */
   private long train(Fleet fleet, int steps, int bestStep) {
@@ -84,59 +75,14 @@ class ArchivedBestTest {
     try (Fleet fleet = new Fleet(1, Fleet.job(2).withLimits(limits), 10, 0)) {
       fleet.computing = _ -> Duration.ofMillis(100);
       train(fleet, 20, 6);
-      bucket.beforePinRead = () -> fleet.sim.takeTime(Duration.ofSeconds(1));
+      bucket.beforeRead =
+          name -> {
+            if (name.startsWith("quorate-pin-")) {
+              fleet.sim.takeTime(Duration.ofSeconds(1));
+            }
+          };
 
       assertThat(train(fleet, 40, 24)).isEqualTo(24);
-    }
-  }
-
-  private static final class Bucket implements CheckpointArchive {
-    private Runnable beforePinRead = () -> {};
-    private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
-    private final Map<String, byte[]> shards = new TreeMap<>();
-
-    @Override
-    public List<CheckpointId> list() {
-      return List.copyOf(manifests.keySet());
-    }
-
-    @Override
-    public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source)
-        throws IOException {
-      ByteArrayOutputStream out = new ByteArrayOutputStream();
-      source.writeTo(out);
-      shards.put(id + "/" + shard.name(), out.toByteArray());
-    }
-
-    @Override
-    public boolean writeManifest(CheckpointId id, byte[] manifest) {
-      return manifests.putIfAbsent(id, manifest) == null;
-    }
-
-    @Override
-    public byte[] readManifest(CheckpointId id) throws IOException {
-      return found(manifests.get(id));
-    }
-
-    @Override
-    public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
-      if (shard.name().startsWith("quorate-pin-")) {
-        beforePinRead.run();
-      }
-      out.write(found(shards.get(id + "/" + shard.name())));
-    }
-
-    @Override
-    public void delete(CheckpointId id) {
-      manifests.remove(id);
-      shards.keySet().removeIf(name -> name.startsWith(id + "/"));
-    }
-
-    private static byte[] found(byte[] object) throws IOException {
-      if (object == null) {
-        throw new FileNotFoundException();
-      }
-      return object;
     }
   }
 }

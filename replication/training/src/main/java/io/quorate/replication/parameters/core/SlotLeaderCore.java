@@ -436,16 +436,30 @@ public final class SlotLeaderCore {
     return SlotPlacement.of(withZones(present), slots, copies, former);
   }
 
-  private boolean isCovered(SnapshotId snapshot) {
-    if (snapshot.equals(SnapshotId.BEGIN)) {
-      return true;
+  /** The initial slots that no server has, for each server that would own some of them. */
+  public Map<NodeId, BitSet> missingSlots() {
+    BitSet covered = coveredSlots(base.orElseThrow());
+    Partitioner<NodeId> next = placementOf(present());
+    Map<NodeId, BitSet> missing = new TreeMap<>();
+    for (int s = covered.nextClearBit(0); s < slots; s = covered.nextClearBit(s + 1)) {
+      for (NodeId owner : next.ownersOfHash(job.hashOf(s))) {
+        missing.computeIfAbsent(owner, _ -> new BitSet()).set(s);
+      }
     }
+    return missing;
+  }
+
+  private boolean isCovered(SnapshotId snapshot) {
+    return snapshot.equals(SnapshotId.BEGIN) || coveredSlots(snapshot).cardinality() == slots;
+  }
+
+  private BitSet coveredSlots(SnapshotId snapshot) {
     BitSet all = new BitSet();
     for (Server server : known.values()) {
       all.or(server.status.complete());
       all.or(server.status.snapshots().getOrDefault(snapshot, new BitSet()));
     }
-    return all.cardinality() == slots;
+    return all;
   }
 
   private boolean isSettled() {

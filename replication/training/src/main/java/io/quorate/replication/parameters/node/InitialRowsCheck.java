@@ -1,28 +1,41 @@
 package io.quorate.replication.parameters.node;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
 import io.quorate.replication.parameters.core.RowLayout;
 import io.quorate.replication.parameters.core.SlotLeaderCore;
 import io.quorate.replication.parameters.core.SnapshotId;
+import io.quorate.replication.training.TrainingException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Limits a leader's wait for the initial rows of its job: asks the nodes how they have stored the
- * rows, and reports the reason if rows are not available. Owned by the leader's event loop.
+ * rows, restores missing rows from the archive, and reports the reason if rows are not available.
+ * Owned by the leader's event loop.
+ *
+ * <p>If the nodes have some of the rows, the others are probably on nodes that are still starting.
+ * The restore then begins only after the step timeout.
  */
 final class InitialRowsCheck {
+  private static final Logger log = LoggerFactory.getLogger(InitialRowsCheck.class);
+
   /** Time to hear from further nodes that have the rows. */
   private static final long GATHERING_NANOS = 1_000_000_000;
 
   /** The wait for enough nodes, in step time-outs; nodes may take long to start. */
   private static final int TIMEOUTS_FOR_NODES = 20;
+
+  /** The pause after a failed restore begins at one second, and doubles. */
+  private static final int MAX_RESTORES = 6;
 
   private final ParameterJobSettings job;
   private final ParameterMessenger messenger;
@@ -43,6 +56,15 @@ final class InitialRowsCheck {
   private boolean asking;
   private Optional<String> outcome = Optional.empty();
 
+  /** Empty if no archive has the rows, or all attempts are used up. */
+  private Optional<ArchivedRowRestore> restore = Optional.empty();
+
+  private int restores;
+  private boolean isRestoring;
+
+  /** The reason why the last restore has failed; empty if it has not. */
+  private String restoreProblem = "";
+
   InitialRowsCheck(
       ParameterJobSettings job,
       ParameterMessenger messenger,
@@ -56,10 +78,16 @@ final class InitialRowsCheck {
     this.timeoutNanos = stepTimeout.toNanos();
   }
 
-  void begin(SnapshotId newest, long nowNanos) {
+  void begin(SnapshotId newest, Optional<ArchivedRowRestore> archived, long nowNanos) {
     base = newest;
+    restore = archived;
     changedNanos = nowNanos;
     waits = true;
+  }
+
+  /** Ends a running restore, since the leader has closed. */
+  void close() {
+    restore = Optional.empty();
   }
 
   /** Records that {@code node} has other options than the leader. */
@@ -87,6 +115,8 @@ final class InitialRowsCheck {
     long waitedNanos = nowNanos - changedNanos;
     if (core.isRunning()) {
       judgeTables(nodes);
+    } else if (isRestoring) {
+      return;
     } else if (core.lacksRows()) {
       judgeRows(nodes, waitedNanos);
     } else if (waitedNanos / (refused.isEmpty() ? TIMEOUTS_FOR_NODES : 1) > timeoutNanos) {
@@ -125,7 +155,11 @@ final class InitialRowsCheck {
     }
     // All nodes have the same options, so no other node could read such rows.
     boolean differs = described.values().stream().anyMatch(this::differs);
-    if (waitedNanos > (differs ? GATHERING_NANOS : timeoutNanos)) {
+    if (restore.isPresent() && !differs) {
+      if (waitedNanos > nanosBeforeRestore()) {
+        restoreRows(restore.get());
+      }
+    } else if (waitedNanos > (differs ? GATHERING_NANOS : timeoutNanos)) {
       outcome =
           Optional.of(
               "the rows of the newest checkpoint, "
@@ -135,6 +169,40 @@ final class InitialRowsCheck {
                   + ", do not have all of them; start the nodes that have them, or delete this"
                   + " checkpoint to resume from the previous one"
                   + why());
+    }
+  }
+
+  private long nanosBeforeRestore() {
+    if (!restoreProblem.isEmpty()) {
+      return GATHERING_NANOS << (restores - 1);
+    }
+    boolean hasSome = described.values().stream().anyMatch(one -> !one.layout().isEmpty());
+    return hasSome ? timeoutNanos : GATHERING_NANOS;
+  }
+
+  private void restoreRows(ArchivedRowRestore archived) {
+    isRestoring = true;
+    restores++;
+    // The nodes will describe the restored rows.
+    described.clear();
+    archived
+        .run(core.missingSlots(), () -> restore.isPresent() && core.lacksRows())
+        .whenComplete((hasRows, failure) -> restored(hasRows, FailureInspector.cause(failure)));
+  }
+
+  private void restored(Boolean hasRows, Throwable failure) {
+    isRestoring = false;
+    restoreProblem = failure == null ? "" : FailureInspector.reason(failure);
+    if (failure instanceof TrainingException) {
+      outcome = Optional.of(restoreProblem);
+    } else if (failure != null) {
+      log.warn("rows not restored from the archive job={} reason={}", job.name, restoreProblem);
+    }
+    boolean isAbsent = failure == null && !hasRows;
+    // The time of a restore does not count as a wait for nodes.
+    waits = isAbsent;
+    if (isAbsent || restores == MAX_RESTORES) {
+      restore = Optional.empty();
     }
   }
 
@@ -165,6 +233,9 @@ final class InitialRowsCheck {
       }
     });
     refused.values().forEach(reason -> reasons.append("; ").append(reason));
+    if (!restoreProblem.isEmpty()) {
+      reasons.append("; the restore from the archive has failed: ").append(restoreProblem);
+    }
     return reasons.toString();
   }
 

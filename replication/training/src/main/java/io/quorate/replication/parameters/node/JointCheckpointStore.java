@@ -17,11 +17,13 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.LongFunction;
 
 /**
  * The checkpoints of a job with tables. Each names the corresponding snapshot of the rows. The rows
- * are made durable before the checkpoint is created, so every checkpoint is complete.
+ * are made durable before the checkpoint is created, so every checkpoint is complete. A store with
+ * an archive recognizes these checkpoints by their metadata, and uploads the rows with them.
  */
 final class JointCheckpointStore implements ScheduledCheckpointStore {
   /** The key in the metadata, hidden from the job. */
@@ -32,8 +34,12 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
    *
    * @param takeOver makes the leader known; called on the loop
    * @param imports adds imported rows before the given step, after the stored ones are restored
+   * @param archived prepares the restore of a checkpoint's rows; empty without an archive
    */
-  record Start(Runnable takeOver, LongFunction<CompletableFuture<Void>> imports) {}
+  record Start(
+      Runnable takeOver,
+      LongFunction<CompletableFuture<Void>> imports,
+      Function<CheckpointInfo, Optional<ArchivedRowRestore>> archived) {}
 
   private final CheckpointStore store;
   private final SlotLeaderDriver leader;
@@ -72,7 +78,7 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
     SnapshotId base = newest.map(info -> snapshotOf(info, job)).orElse(SnapshotId.BEGIN);
     start.takeOver.run();
     return leader
-        .begin(base, snapshotsOf(all, job))
+        .begin(base, snapshotsOf(all, job), newest.flatMap(start.archived))
         .thenCompose(running -> start.imports.apply(base.step()))
         .thenApply(running -> newest.map(JointCheckpointStore::plain));
   }

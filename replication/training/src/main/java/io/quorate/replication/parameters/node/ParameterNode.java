@@ -22,8 +22,11 @@ import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.BackgroundFailureLogger;
+import io.quorate.replication.cluster.JobStoreRegistry;
+import io.quorate.replication.cluster.TableRowRegistry;
 import io.quorate.replication.parameters.Lookup;
 import io.quorate.replication.parameters.ParameterOptions;
 import io.quorate.replication.parameters.ParameterStore;
@@ -165,7 +168,12 @@ public final class ParameterNode {
   private void standBy(ClusterNode cluster, AgreedTableLeader leader) {
     TableLeaderStandby.Tables tables =
         new TableLeaderStandby.Tables(
-            job.name, plans, leader, leadership, term -> newLeader(term, false, 1));
+            job.name,
+            plans,
+            leader,
+            leadership,
+            term -> newLeader(term, false, 1),
+            this::archivedRows);
     TableLeaderStandby own = new TableLeaderStandby(cluster, loop, tables, options.silence());
     standby = Optional.of(own);
     operations.reportOutages(own::outage);
@@ -232,6 +240,9 @@ public final class ParameterNode {
     Registration ending = ClosingStage.COMPONENTS.add(environment, node::close);
     node.registrations.add(
         Admin.of(environment).register("tables", node.job.name, node.operations));
+    SnapshotGatherer rows =
+        new SnapshotGatherer(node.loop, node.operations.channel(), node.operations::holders);
+    node.registrations.add(TableRowRegistry.of(environment).add(node.job.name, rows));
     node.ended.whenComplete((done, never) -> {
       ending.close();
       claim.end().close();
@@ -260,7 +271,23 @@ public final class ParameterNode {
         job.name,
         new JointCheckpointStore.Start(
             takeOver,
-            step -> trains ? importAll(leader, step) : CompletableFuture.completedFuture(null)));
+            step -> trains ? importAll(leader, step) : CompletableFuture.completedFuture(null),
+            newest -> archivedRows(checkpoints, newest)));
+  }
+
+  /** Prepares the restore of the rows of {@code checkpoint}; empty if the store has no archive. */
+  private Optional<ArchivedRowRestore> archivedRows(
+      CheckpointStore store, CheckpointInfo checkpoint) {
+    return JobStoreRegistry.of(environment)
+        .entryOf(store)
+        .flatMap(JobStoreRegistry.Entry::archive)
+        .map(archive ->
+            new ArchivedRowRestore(
+                job,
+                loop,
+                operations.channel(),
+                JointCheckpointStore.snapshotOf(checkpoint, job.name),
+                () -> archive.open(checkpoint.id().toString())));
   }
 
   private SlotLeaderDriver newLeader(long term, boolean trains, int servers) {

@@ -98,12 +98,14 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
    * reason if rows are not available. Call this on the loop.
    *
    * @param kept the snapshots of all checkpoints
+   * @param archived restores the rows of {@code base} that the nodes lack
    */
-  CompletableFuture<Void> begin(SnapshotId base, List<SnapshotId> kept) {
+  CompletableFuture<Void> begin(
+      SnapshotId base, List<SnapshotId> kept, Optional<ArchivedRowRestore> archived) {
     saidNanos = nowNanos();
     zonesAskedNanos = saidNanos;
     core.begin(base, kept, nowNanos());
-    initialRowsCheck.begin(base, nowNanos());
+    initialRowsCheck.begin(base, archived, nowNanos());
     tick();
     return running;
   }
@@ -330,6 +332,7 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
 
   void close(String reason) {
     closed = true;
+    initialRowsCheck.close();
     running.completeExceptionally(new RefusedException(reason));
   }
 

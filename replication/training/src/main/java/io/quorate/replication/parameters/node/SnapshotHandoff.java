@@ -1,24 +1,15 @@
 package io.quorate.replication.parameters.node;
 
-import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
-import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
-import io.quorate.core.transport.Handler;
-import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.KeyValueConverter;
 import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.rows.RowServer;
-import io.quorate.replication.parameters.rows.SnapshotMerge;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,60 +19,29 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.Function;
-import java.util.stream.IntStream;
 
 /**
  * Copies the snapshots of a node that leaves to the nodes that stay, so that every checkpoint keeps
  * its rows. Needs no leader. Each slot goes to one node that lacks it. A node that only stops
  * copies just the slots that no other node has. Owned by the event loop.
- *
- * <pre>
- * 1 byte    version, 1
- * 1 byte    kind
- * text      the cut
- * Slots (1): nothing more. Answered by the receiver's slots of the cut (a set of bits)
- * Piece (2): number of the file, offset (varints), then bytes of the file to the end
- * Merge (3): count of the files (varint), then the slots to take (a set of bits) to the end
- * </pre>
  */
-final class SnapshotHandoff implements Handler, AutoCloseable {
-  private static final int VERSION = 1;
-  private static final int SLOTS = 1;
-  private static final int PIECE = 2;
-  private static final int MERGE = 3;
-  private static final int MAX_FILES = 1 << 20;
-  private static final Duration TIMEOUT = Duration.ofSeconds(30);
-
+final class SnapshotHandoff {
   /** Lets {@code can-stop} answer within its ten seconds while a node is frozen. */
   private static final Duration SURVEY_TIMEOUT = Duration.ofSeconds(5);
 
-  /** The receiver reads and writes its whole part of the snapshot. */
-  private static final Duration MERGE_TIMEOUT = Duration.ofHours(1);
-
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
-  private final Environment environment;
   private final Storage storage;
   private final Scope scope;
   private final RowServerDriver driver;
-  private final Executor disk;
-  private final PeerChannel channel;
+  private final SnapshotChannel channel;
 
-  /**
-   * The newest round. Rounds must not overlap, since a receiver has one set of files per sender.
-   */
-  private CompletableFuture<Void> lastRound = DONE;
-
-  SnapshotHandoff(
-      Environment environment, String job, EventLoop loop, Scope scope, RowServerDriver driver) {
-    this.environment = environment;
-    this.storage = environment.storage();
+  SnapshotHandoff(Storage storage, Scope scope, RowServerDriver driver, SnapshotChannel channel) {
+    this.storage = storage;
     this.scope = scope;
     this.driver = driver;
-    this.disk = environment.blockingExecutor("parameters-cuts-" + job);
-    this.channel = PeerChannel.open(environment, "parameter-cuts." + job, loop, this);
+    this.channel = channel;
   }
 
   /** Fails if some rows of a snapshot are on none of {@code nodes} afterwards. */
@@ -100,9 +60,7 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
   }
 
   private CompletableFuture<Void> enqueue(Function<Giving, CompletableFuture<Void>> step) {
-    lastRound =
-        lastRound.exceptionally(seenByItsCaller -> null).thenCompose(_ -> forEachSnapshot(step));
-    return lastRound;
+    return channel.inTurn(() -> forEachSnapshot(step));
   }
 
   private CompletableFuture<Void> forEachSnapshot(Function<Giving, CompletableFuture<Void>> step) {
@@ -138,7 +96,7 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
     }
 
     CompletableFuture<Void> run(List<NodeId> nodes) {
-      return survey(nodes, TIMEOUT)
+      return survey(nodes, SnapshotChannel.TIMEOUT)
           .thenCompose(asked -> giveToEmptiest())
           .thenRun(this::requireHeld);
     }
@@ -159,8 +117,9 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
           node ->
               noting(
                   node,
-                  ask(node, question(SLOTS), timeout)
-                      .thenAccept(slots -> held.put(node, BitSet.valueOf(slots)))));
+                  channel
+                      .slotsOn(node, snapshot, timeout)
+                      .thenAccept(slots -> held.put(node, slots))));
     }
 
     private CompletableFuture<Void> giveToEmptiest() {
@@ -186,49 +145,20 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
       if (wanted.isEmpty()) {
         return DONE;
       }
-      ByteWriter merge = question(MERGE).varint(paths.size()).bytes(wanted.toByteArray());
       return send(node)
-          .thenCompose(sent -> ask(node, merge, MERGE_TIMEOUT))
+          .thenCompose(sent -> channel.merge(node, snapshot, paths.size(), wanted))
           .thenRun(() -> left.andNot(wanted));
     }
 
     private CompletableFuture<Void> send(NodeId node) {
-      RangeCopy copy = RangeCopy.ofFiles(environment, scope, node, () -> channel.isCrowded(node));
       return scope
           .<List<RangeCopy.Range>>blocking(
-              disk, () -> paths.stream().map(SnapshotHandoff.this::rangeOf).toList())
-          .thenCompose(ranges -> copy.run(ranges, new FileMover(node)));
+              channel.disk(), () -> paths.stream().map(SnapshotHandoff.this::rangeOf).toList())
+          .thenCompose(ranges -> channel.write(node, snapshot, ranges, this::read));
     }
 
-    /** Sends the files. The receiver creates each at its first piece, even an empty one. */
-    private final class FileMover implements RangeCopy.Mover {
-      private final NodeId node;
-
-      FileMover(NodeId node) {
-        this.node = node;
-      }
-
-      @Override
-      public int pieceBytes(int suggestedBytes) {
-        return Math.min(
-            suggestedBytes, channel.maxPayloadBytes() - KeyValueConverter.OVERHEAD_BYTES);
-      }
-
-      @Override
-      public CompletableFuture<byte[]> read(RangeCopy.Piece piece) {
-        return scope.blocking(disk, () -> readPiece(paths.get(piece.range()), piece));
-      }
-
-      @Override
-      public CompletableFuture<byte[]> request(RangeCopy.Piece piece, byte[] read) {
-        ByteWriter question = question(PIECE).varint(piece.range()).varint(piece.offset());
-        return channel.requestAdmitted(node, question.bytes(read).toByteArray(), TIMEOUT);
-      }
-
-      @Override
-      public boolean resumes(RangeCopy.Gap gap) {
-        return gap.isTransient(TIMEOUT.toNanos());
-      }
+    private CompletableFuture<byte[]> read(RangeCopy.Piece piece) {
+      return scope.blocking(channel.disk(), () -> readPiece(paths.get(piece.range()), piece));
     }
 
     private void requireHeld() {
@@ -237,16 +167,6 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
         throw new RefusedException("rows of snapshot " + snapshot + " were not copied: " + problem);
       }
     }
-
-    private ByteWriter question(int kind) {
-      return new ByteWriter().int8(VERSION).int8(kind).text(snapshot.toString());
-    }
-  }
-
-  private CompletableFuture<byte[]> ask(NodeId node, ByteWriter question, Duration timeout) {
-    return channel
-        .request(node, question.toByteArray(), timeout)
-        .whenCompleteAsync((answer, failure) -> {}, scope);
   }
 
   private RangeCopy.Range rangeOf(String path) {
@@ -261,77 +181,5 @@ final class SnapshotHandoff implements Handler, AutoCloseable {
       file.read(piece.offset(), ByteBuffer.wrap(bytes));
       return bytes;
     }
-  }
-
-  @Override
-  public void onRequest(Request request) {
-    scope.then(
-        scope.call(() -> answer(request.from(), new ByteReader(request.payload()))),
-        (answer, failure) -> {
-          if (failure == null) {
-            request.respond(answer);
-          } else {
-            request.refuse(FailureInspector.reason(failure));
-          }
-        });
-  }
-
-  private CompletableFuture<byte[]> answer(NodeId from, ByteReader in) {
-    in.expectVersion(VERSION, "hand-over of snapshots");
-    int kind = in.uint8();
-    SnapshotId snapshot = SnapshotId.parse(in.text());
-    String name = "from-" + from + "-";
-    return switch (kind) {
-      case SLOTS -> driver.with(rows -> rows.slotsOf(snapshot).toByteArray());
-      case PIECE -> {
-        String path = driver.temporary(name + in.varint(MAX_FILES, "file"));
-        yield scope.blocking(disk, () -> write(path, in.varint(), in.bytes(in.remaining())));
-      }
-      case MERGE -> {
-        List<String> paths =
-            IntStream.range(0, in.varint(MAX_FILES, "files"))
-                .mapToObj(file -> driver.temporary(name + file))
-                .toList();
-        yield merge(snapshot, name + "merged", paths, BitSet.valueOf(in.bytes(in.remaining())));
-      }
-      default -> throw in.malformed("kind " + kind);
-    };
-  }
-
-  private byte[] write(String path, long offset, byte[] bytes) {
-    if (offset == 0) {
-      storage.delete(path);
-    }
-    try (StorageFile file = offset == 0 ? storage.create(path) : storage.open(path)) {
-      file.write(offset, ByteBuffer.wrap(bytes));
-    }
-    return new byte[0];
-  }
-
-  private CompletableFuture<byte[]> merge(
-      SnapshotId snapshot, String name, List<String> paths, BitSet slots) {
-    return driver
-        .with(rows -> rows.merge(snapshot, name))
-        .thenCompose(merge ->
-            scope.<SnapshotMerge>blocking(
-                disk,
-                () -> {
-                  try {
-                    merge.write(paths, slots);
-                  } finally {
-                    paths.forEach(storage::delete);
-                  }
-                  return merge;
-                }))
-        .thenCompose(merge ->
-            driver.with(rows -> {
-              merge.install();
-              return new byte[0];
-            }));
-  }
-
-  @Override
-  public void close() {
-    channel.close();
   }
 }

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.LongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,15 +56,18 @@ final class TableLeaderStandby {
    * The tables on this node.
    *
    * @param servingLeader creates a leader that takes no steps, for a term
+   * @param archived prepares the restore of a checkpoint's rows; empty without an archive
    */
   record Tables(
       String job,
       PlanLookup plans,
       AgreedTableLeader agreed,
       TableLeadership leadership,
-      LongFunction<SlotLeaderDriver> servingLeader) {}
+      LongFunction<SlotLeaderDriver> servingLeader,
+      BiFunction<CheckpointStore, CheckpointInfo, Optional<ArchivedRowRestore>> archived) {}
 
-  private record Snapshots(SnapshotId newest, List<SnapshotId> kept) {}
+  private record Snapshots(
+      SnapshotId newest, List<SnapshotId> kept, Optional<ArchivedRowRestore> archived) {}
 
   private final ClusterNode cluster;
   private final NodeId self;
@@ -251,7 +255,7 @@ final class TableLeaderStandby {
               SnapshotId snapshot = JointCheckpointStore.snapshotOf(newest, tables.job);
               List<SnapshotId> kept = new ArrayList<>(List.of(SnapshotId.BEGIN, snapshot));
               kept.addAll(JointCheckpointStore.snapshotsOf(local, tables.job));
-              return new Snapshots(snapshot, kept);
+              return new Snapshots(snapshot, kept, tables.archived.apply(store, newest));
             });
   }
 
@@ -282,8 +286,12 @@ final class TableLeaderStandby {
                 obstacle = "";
                 SlotLeaderDriver leader = tables.servingLeader.apply(token);
                 tables.leadership.install(leader);
+                CompletableFuture<Void> begun =
+                    leader.begin(snapshots.newest, snapshots.kept, snapshots.archived);
+                // Another standby would interrupt a restore, and begin it again.
+                snapshots.archived.ifPresent(_ -> protect(begun));
                 scope.then(
-                    leader.begin(snapshots.newest, snapshots.kept),
+                    begun,
                     (served, failure) ->
                         obstacle =
                             failure instanceof TrainingException ? failure.getMessage() : "");

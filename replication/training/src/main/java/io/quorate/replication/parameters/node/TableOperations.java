@@ -40,6 +40,7 @@ final class TableOperations implements Operable, WriteHandoff {
   private final Scope scope;
   private final PlanLookup plans;
   private final Optional<RowServerDriver> host;
+  private final SnapshotChannel channel;
   private final Optional<SnapshotHandoff> snapshots;
   private final Optional<TableRecovery> recovery;
   private final DecommissionProtocol decommission;
@@ -69,7 +70,9 @@ final class TableOperations implements Operable, WriteHandoff {
     this.plans = plans;
     this.host = host;
     this.recovery = host.map(rows -> new TableRecovery(environment, job, scope, rows));
-    this.snapshots = host.map(rows -> new SnapshotHandoff(environment, job, loop, scope, rows));
+    this.channel = new SnapshotChannel(environment, job, loop, scope, host);
+    this.snapshots =
+        host.map(rows -> new SnapshotHandoff(environment.storage(), scope, rows, channel));
     this.decommission =
         new DecommissionProtocol(environment, "tables-handover." + job, loop, this::finish);
   }
@@ -112,6 +115,17 @@ final class TableOperations implements Operable, WriteHandoff {
                 .with(
                     "rows",
                     host.map(RowServerDriver::usage).orElse(RowServerDriver.NO_ROWS).rows())));
+  }
+
+  SnapshotChannel channel() {
+    return channel;
+  }
+
+  /** Finds the nodes that may have snapshots. Without a cluster, only the leader knows them. */
+  CompletableFuture<Collection<NodeId>> holders() {
+    return listed.isEmpty()
+        ? plans.refresh().thenApply(_ -> members())
+        : CompletableFuture.completedFuture(members());
   }
 
   private Collection<NodeId> members() {
@@ -180,7 +194,7 @@ final class TableOperations implements Operable, WriteHandoff {
 
   void close() {
     decommission.close();
-    snapshots.ifPresent(SnapshotHandoff::close);
+    channel.close();
   }
 
   @Override

@@ -455,6 +455,11 @@ public final class RowServer {
     return new SnapshotMerge(storage, files, format, snapshot, temporary(name));
   }
 
+  /** Prepares to read the slots of {@code snapshot}; refused if this node has none. */
+  public SnapshotSlotReader slotReader(SnapshotId snapshot) {
+    return new SnapshotSlotReader(storage, format, List.copyOf(files.chain(snapshot)));
+  }
+
   BitSet complete() {
     BitSet complete = new BitSet();
     for (RowSlot slot : slots) {

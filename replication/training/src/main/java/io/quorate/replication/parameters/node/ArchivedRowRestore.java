@@ -1,0 +1,177 @@
+package io.quorate.replication.parameters.node;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.future.AsyncStepLoops;
+import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.remote.RangeCopy;
+import io.quorate.replication.cluster.TableRowRegistry;
+import io.quorate.replication.parameters.core.ParameterJobSettings;
+import io.quorate.replication.parameters.core.SnapshotId;
+import io.quorate.replication.parameters.node.SnapshotPartLayout.Segment;
+import io.quorate.replication.parameters.rows.SnapshotContents;
+import io.quorate.replication.training.TrainingException;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies the rows of one checkpoint from an archive to the disks of the nodes. Each node receives
+ * one file with its slots, as from a node that leaves, and the leader then finds the snapshot as
+ * after any restart. One part is in memory at a time. Owned by the tables' loop.
+ */
+final class ArchivedRowRestore {
+  private static final Logger log = LoggerFactory.getLogger(ArchivedRowRestore.class);
+
+  private final ParameterJobSettings job;
+  private final Scope scope;
+  private final SnapshotChannel channel;
+  private final SnapshotId snapshot;
+  private final Supplier<CompletableFuture<Optional<TableRowRegistry.Parts>>> archive;
+
+  ArchivedRowRestore(
+      ParameterJobSettings job,
+      Scope scope,
+      SnapshotChannel channel,
+      SnapshotId snapshot,
+      Supplier<CompletableFuture<Optional<TableRowRegistry.Parts>>> archive) {
+    this.job = job;
+    this.scope = scope;
+    this.channel = channel;
+    this.snapshot = snapshot;
+    this.archive = archive;
+  }
+
+  /**
+   * Gives each node its {@code slots}.
+   *
+   * @param isWanted ends the restore with a failure once it returns false
+   * @return false if the archive has no rows of the checkpoint; fails with {@link
+   *     TrainingException} if the job cannot use them
+   */
+  CompletableFuture<Boolean> run(Map<NodeId, BitSet> slots, BooleanSupplier isWanted) {
+    List<Receiver> receivers =
+        slots.entrySet().stream().map(its -> new Receiver(its.getKey(), its.getValue())).toList();
+    return scope.call(() ->
+        archive
+            .get()
+            .thenComposeAsync(
+                found ->
+                    found.isEmpty()
+                        ? CompletableFuture.completedFuture(false)
+                        : channel
+                            .inTurn(() -> restore(found.get(), receivers, isWanted))
+                            .thenApply(_ -> true),
+                scope));
+  }
+
+  private CompletableFuture<Void> restore(
+      TableRowRegistry.Parts parts, List<Receiver> receivers, BooleanSupplier isWanted) {
+    log.info(
+        "restoring rows from the archive job={} step={} parts={}",
+        job.name,
+        snapshot.step(),
+        parts.count());
+    return parts
+        .read(0)
+        .thenApply(SnapshotContents::decode)
+        .thenComposeAsync(
+            contents -> {
+              requireUsable(contents);
+              SnapshotPartLayout layout = new SnapshotPartLayout(contents);
+              return onAll(receivers, receiver -> receiver.append(contents.fileHeader()))
+                  .thenCompose(_ ->
+                      AsyncStepLoops.each(
+                          scope,
+                          IntStream.range(1, layout.count()).boxed().toList(),
+                          part ->
+                              isWanted.getAsBoolean()
+                                  ? scatter(parts, part, layout.segmentsOf(part), receivers)
+                                  : CompletableFuture.failedFuture(
+                                      new RefusedException("the nodes have changed"))));
+            },
+            scope)
+        .thenComposeAsync(_ -> onAll(receivers, Receiver::finish), scope);
+  }
+
+  private void requireUsable(SnapshotContents contents) {
+    String differences = contents.layout().differences(job.layout());
+    if (!differences.isEmpty()) {
+      throw new TrainingException(
+          "the archived rows of the newest checkpoint, " + snapshot + ", differ in " + differences);
+    }
+  }
+
+  private CompletableFuture<Void> scatter(
+      TableRowRegistry.Parts parts, int part, List<Segment> segments, List<Receiver> receivers) {
+    List<Receiver> needing =
+        receivers.stream().filter(its -> segments.stream().anyMatch(its::wants)).toList();
+    return needing.isEmpty()
+        ? CompletableFuture.allOf()
+        : parts
+            .read(part)
+            .thenComposeAsync(bytes -> onAll(needing, its -> its.take(segments, bytes)), scope);
+  }
+
+  private static CompletableFuture<Void> onAll(
+      List<Receiver> receivers, Function<Receiver, CompletableFuture<Void>> step) {
+    return FutureCombinators.all(receivers.stream().map(step).toList());
+  }
+
+  /** The file of one node. */
+  private final class Receiver {
+    private final NodeId node;
+    private final BitSet slots;
+    private final CRC32C crc = new CRC32C();
+    private long sentBytes;
+
+    Receiver(NodeId node, BitSet slots) {
+      this.node = node;
+      this.slots = slots;
+    }
+
+    boolean wants(Segment segment) {
+      return slots.get(segment.slot());
+    }
+
+    CompletableFuture<Void> take(List<Segment> segments, byte[] part) {
+      List<Segment> wanted = segments.stream().filter(this::wants).toList();
+      ByteWriter own = new ByteWriter(wanted.stream().mapToInt(Segment::bytes).sum());
+      wanted.forEach(segment -> own.bytes(part, segment.offsetInPart(), segment.bytes()));
+      return append(own.finish());
+    }
+
+    CompletableFuture<Void> append(byte[] bytes) {
+      long start = sentBytes;
+      sentBytes += bytes.length;
+      crc.update(bytes);
+      return channel.write(
+          node,
+          snapshot,
+          List.of(new RangeCopy.Range(start, sentBytes)),
+          piece -> {
+            int from = (int) (piece.offset() - start);
+            return CompletableFuture.completedFuture(
+                Arrays.copyOfRange(bytes, from, from + piece.bytes()));
+          });
+    }
+
+    CompletableFuture<Void> finish() {
+      return append(new byte[] {0})
+          .thenCompose(_ -> append(new ByteWriter().int32((int) crc.getValue()).toByteArray()))
+          .thenCompose(_ -> channel.merge(node, snapshot, 1, slots));
+    }
+  }
+}
