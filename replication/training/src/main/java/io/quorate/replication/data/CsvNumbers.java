@@ -11,6 +11,10 @@ import java.util.regex.Pattern;
  * <p>The mark in {@code 1,234} or {@code 1.234} separates either decimals or thousands. The other
  * numbers of the column decide or, if none of them shows its decimal mark, those of the other
  * columns. Without such evidence a point separates decimals, except between semicolons.
+ *
+ * <p>Columns may differ in their notation, so other columns prove thousands only for a column that
+ * also has whole numbers such as {@code 980}. A column with three decimals in each cell has none,
+ * apart from placeholders such as 0 and -1.
  */
 final class CsvNumbers {
   private static final int POINT = 1;
@@ -26,6 +30,7 @@ final class CsvNumbers {
               + "(?!\\1)(?:[.,]\\d*+)?");
 
   private static final Pattern AMBIGUOUS = Pattern.compile("[+-]?[1-9]\\d{0,2}[.,]\\d{3}");
+  private static final Pattern TENS_OR_HUNDREDS = Pattern.compile("[1-9]\\d{1,2}");
   private static final Pattern IP_ADDRESS = Pattern.compile("\\d{1,3}(\\.\\d{3}){3}");
   private static final Pattern PERCENT = Pattern.compile("[ \u00a0\u202f]?%$");
 
@@ -34,20 +39,32 @@ final class CsvNumbers {
   /** The decimal marks that the numbers of each column show, as bits. */
   private final int[] columnMarks;
 
+  /** The decimal marks that occur in any column. An id such as {@code 12.345.678} has none. */
   private final int fileMarks;
+
+  /** Whether a column has a whole number from 10 to 999; known only if it shows no mark. */
+  private final boolean[] hasWholeNumbers;
 
   CsvNumbers(List<List<String>> rows, char separator) {
     this.separator = separator;
     columnMarks = new int[rows.stream().mapToInt(List::size).max().orElse(0)];
+    hasWholeNumbers = new boolean[columnMarks.length];
     int all = 0;
+    // The first row may number the columns.
+    boolean isFirst = true;
     for (List<String> row : rows) {
       for (int i = 0; i < row.size(); i++) {
         String cell = row.get(i);
-        if (cell.indexOf(',') >= 0 || ((columnMarks[i] & POINT) == 0 && cell.indexOf('.') >= 0)) {
-          columnMarks[i] |= decimalMarkOf(withoutPercent(cell));
-          all |= columnMarks[i];
+        boolean knowsPoint = (columnMarks[i] & all & POINT) != 0;
+        if (cell.indexOf(',') >= 0 || (!knowsPoint && cell.indexOf('.') >= 0)) {
+          int mark = decimalMarkOf(withoutPercent(cell));
+          columnMarks[i] |= mark;
+          all |= cell.indexOf(mark == POINT ? '.' : ',') >= 0 ? mark : 0;
+        } else if (columnMarks[i] == 0 && !hasWholeNumbers[i] && !isFirst) {
+          hasWholeNumbers[i] = TENS_OR_HUNDREDS.matcher(bare(cell)).matches();
         }
       }
+      isFirst = false;
     }
     fileMarks = all;
   }
@@ -143,7 +160,9 @@ final class CsvNumbers {
       return false;
     }
     // Between commas, another column's "1,2" may well be a list.
-    int evidence = comma || separator != ',' ? marks(column) : ownMarks(column);
+    boolean usesOthers =
+        (comma || separator != ',') && column < hasWholeNumbers.length && hasWholeNumbers[column];
+    int evidence = usesOthers ? marks(column) : ownMarks(column);
     if (evidence == (comma ? POINT : COMMA)) {
       return true;
     }

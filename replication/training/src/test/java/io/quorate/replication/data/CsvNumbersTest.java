@@ -44,9 +44,12 @@ class CsvNumbersTest {
         "k;x/0.5;1,5/0.5;2.125 : 2125",
         "k;x/0,5;1.5/0,5;2.125 : 2.125",
         // The other columns decide.
-        "k;x/12,5%;2.125 : 2125",
-        "k\tx/1.234.567\t2.125 : 2125",
-        "k,x/0.5,\"2,125\" : 2125",
+        "k;x/12,5%;980/7%;2.125 : 2125",
+        "k,x/0.5,20/1,\"2,125\" : 2125",
+        "k;x/0,5;2,125 : 2.125",
+        "k\tx/12.345.678\t1.750 : 1.75",
+        "k,x/12.345.678,1.750 : 1.75",
+        "k;x/1,234,567;20/0.5;1.750 : 1.75",
         "k,x/192.168.100.200,2.125 : 2.125"
       })
   void the_last_number_has_its_value(String file, double expected) throws IOException {
@@ -56,6 +59,17 @@ class CsvNumbersTest {
   @ParameterizedTest
   @ValueSource(strings = {"k,x/a,\"2,125\"", "k,x/\"1,2\",2.125", "k;x/a;1.5/b;1,5/c;2,125"})
   void a_mark_without_clear_evidence_is_refused(String file) {
+    assertThatThrownBy(() -> read(file, X)).hasMessageContaining("decimals or thousands");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "k;x/52.5200;1,789/48.1371;1,819",
+        "k;x/52.5200;0/48.1371;-1/50.1109;1,819",
+        "k\tx/3,17\t12.500/4\t7.125"
+      })
+  void another_column_alone_proves_no_thousands(String file) {
     assertThatThrownBy(() -> read(file, X)).hasMessageContaining("decimals or thousands");
   }
 
