@@ -15,8 +15,9 @@ import java.util.stream.IntStream;
  *
  * <p>The file has any form that {@link ExampleFormat#csvByName(ExampleFormat.Parser)} reads, but
  * its header is optional. The first row is the header if it has a word above a column of numbers.
- * In a table of words alone, it is the header unless one of its cells occurs again in its column.
- * The table omits empty columns, and the row and column numbers that pandas writes.
+ * Words for a missing value, such as {@code NA}, do not count. If no column of numbers decides, the
+ * first row is the header unless one of its cells occurs again in its column. The table omits
+ * empty columns, and the row and column numbers that pandas writes.
  *
  * @since 0.5.0
  */
@@ -173,8 +174,13 @@ public final class CsvTable {
   }
 
   private static boolean isHeader(List<String> first, List<Line> others) {
+    // A word such as NA may be either a missing value or a name, so its column proves nothing.
     List<Integer> numeric =
-        IntStream.range(0, first.size()).filter(i -> hasNumbers(others, i)).boxed().toList();
+        IntStream.range(0, first.size())
+            .filter(i -> first.get(i).isEmpty() || !CsvDialect.isMissing(first.get(i)))
+            .filter(i -> hasNumbers(others, i))
+            .boxed()
+            .toList();
     return numeric.isEmpty()
         ? IntStream.range(0, first.size()).noneMatch(i -> cellsIn(others, i).contains(first.get(i)))
         : numeric.stream()

@@ -44,6 +44,9 @@ class CsvTableTest {
       value = {
         "kind,size/oak,1/elm,2 : kind size : 2",
         "oak,1/elm,2 : 1 2 : 2",
+        "5.1,NA/4.9,3.0/4.7,3.2 : 1 2 : 3",
+        "oak,null/elm,2/oak,3 : 1 2 : 3",
+        "kind,Na/oak,1/elm,2 : kind Na : 2",
         "oak,10%/elm,20% : 1 2 : 2",
         "kind,leaf/oak,lobed/elm,oval/oak,lobed : kind leaf : 3",
         "oak,lobed/elm,oval/oak,lobed : 1 2 : 3",
