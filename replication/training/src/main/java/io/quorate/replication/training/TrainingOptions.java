@@ -90,7 +90,7 @@ public record TrainingOptions(
    *     least 10 ms
    * @param checkpointEvery steps between two checkpoints, or 0 for the default: 100 steps in a job
    *     on arrays. A job of {@linkplain Replica replicas} then saves every 30 seconds, or so rarely
-   *     that saves run for at most 3 % of the time
+   *     that saves run for at most 3 % of the time. A single slow or failed save does not count
    * @param maxFailures with so many failures of one shard's work in one step the job fails; at
    *     least 1. The third attempt waits for 1 s, and each further one twice as long, so 8 attempts
    *     outlast an outage of a minute

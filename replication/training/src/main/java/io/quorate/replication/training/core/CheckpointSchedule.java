@@ -14,6 +14,10 @@ public final class CheckpointSchedule {
   private static final int PAUSE_FACTOR = 33;
 
   private long dueNanos;
+  private long pauseNanos = MIN_PAUSE_NANOS;
+
+  /** The duration of the last successful save; 0 before the first. */
+  private long lastSaveNanos;
 
   public CheckpointSchedule(long nowNanos) {
     this.dueNanos = nowNanos + MIN_PAUSE_NANOS;
@@ -25,9 +29,17 @@ public final class CheckpointSchedule {
     return every == 0 ? DEFAULT_STEPS : every;
   }
 
-  /** Records a save, whether it has succeeded or not. */
+  /** Records a save. The shorter of the last two sets the pause, so one stall changes nothing. */
   public void saved(long beganNanos, long nowNanos) {
-    dueNanos = nowNanos + Math.max(MIN_PAUSE_NANOS, PAUSE_FACTOR * (nowNanos - beganNanos));
+    long saveNanos = nowNanos - beganNanos;
+    pauseNanos = Math.max(MIN_PAUSE_NANOS, PAUSE_FACTOR * Math.min(saveNanos, lastSaveNanos));
+    lastSaveNanos = saveNanos;
+    dueNanos = nowNanos + pauseNanos;
+  }
+
+  /** Records a failed save. Its duration may be a time-out, so the pause stays as it is. */
+  public void failed(long nowNanos) {
+    dueNanos = nowNanos + pauseNanos;
   }
 
   public boolean isDue(long nowNanos) {

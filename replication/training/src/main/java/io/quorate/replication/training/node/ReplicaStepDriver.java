@@ -177,7 +177,11 @@ final class ReplicaStepDriver {
 
   /** A save has ended. */
   void saved() {
-    schedule.saved(saveBeganNanos, clock.getAsLong());
+    if (saver.failure().isPresent()) {
+      schedule.failed(clock.getAsLong());
+    } else {
+      schedule.saved(saveBeganNanos, clock.getAsLong());
+    }
     saveBeganNanos = clock.getAsLong();
   }
 
