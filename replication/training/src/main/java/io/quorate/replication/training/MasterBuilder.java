@@ -50,6 +50,7 @@ public final class MasterBuilder {
   private long term;
   private boolean isNumbered;
   private long run;
+  private long firstRun;
   private long lastRun;
   private int epochs;
   private Optional<Duration> lease = Optional.empty();
@@ -146,6 +147,7 @@ public final class MasterBuilder {
     ArgumentBounds.requireAtLeast("run", number, 0);
     this.isNumbered = true;
     this.run = number;
+    this.firstRun = number;
     this.lastRun = number;
     return this;
   }
@@ -166,6 +168,7 @@ public final class MasterBuilder {
     long first = (day.getYear() * 10_000L + day.getMonthValue() * 100L + day.getDayOfMonth()) * 100;
     this.isNumbered = true;
     this.run = first + repetition;
+    this.firstRun = first;
     this.lastRun = first + MAX_REPETITION;
     return this;
   }
@@ -262,7 +265,8 @@ public final class MasterBuilder {
    * <p>The holder of the pin is {@code best of JOB}, for {@code CheckpointStore.pinnedBy}. On a new
    * machine, the job finds its best checkpoint in the store's archive. The best checkpoint of the
    * previous run stays pinned too, so the store needs room for both. Those of older runs lose their
-   * pins when a run begins, even if the previous run has failed.
+   * pins when a run begins, even if the previous run has failed. The repetition of a day also keeps
+   * the best checkpoint of the last run before that day.
    *
    * @param loss called on its own thread, one call at a time; it may call the master
    */
@@ -407,7 +411,7 @@ public final class MasterBuilder {
             bufferBytes,
             amongWorkers,
             validation,
-            new JobRun(options.job(), run, steps),
+            new JobRun(options.job(), run, firstRun, steps),
             journal,
             session);
     return TrainingMaster.start(environment, plan, listener);

@@ -6,9 +6,12 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
+import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.LocalDate;
+import java.util.function.BiFunction;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -184,6 +187,31 @@ class RunningJobTest {
 
       assertThat(fleet.await(fleet.store.pinnedBy("best of job")))
           .containsExactly(best.get(2).id(), best.get(1).id());
+    }
+  }
+
+  @Test
+  void the_repetitions_of_a_night_keep_the_best_checkpoint_of_the_night_before() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = new Fleet(1, Fleet.job(2).withLimits(limits), 10, 0)) {
+      fleet.computing = _ -> Duration.ofMillis(100);
+      List<CheckpointId> best = new ArrayList<>();
+      BiFunction<Integer, Integer, List<CheckpointId>> pinsAfter =
+          (day, repetition) -> {
+            fleet.addWorker();
+            MasterBuilder builder = fleet.master(8).run(LocalDate.of(2026, 3, day), repetition);
+            try (TrainingMaster master = builder.keepBest(model -> -model.step()).open()) {
+              best.add(fleet.await(master.best()).orElseThrow().id());
+            }
+            return fleet.await(fleet.store.pinnedBy("best of job"));
+          };
+      pinsAfter.apply(1, 0);
+      pinsAfter.apply(2, 0);
+
+      assertThat(pinsAfter.apply(2, 1)).containsExactly(best.get(2), best.get(1), best.get(0));
+      assertThat(pinsAfter.apply(2, 2)).containsExactly(best.get(3), best.get(2), best.get(0));
+      assertThat(pinsAfter.apply(3, 0)).containsExactly(best.get(4), best.get(3));
     }
   }
 

@@ -52,7 +52,7 @@ final class BestCheckpointSelector {
   private Optional<CheckpointInfo> best = Optional.empty();
   private double bestLoss = Double.POSITIVE_INFINITY;
 
-  /** The pinned checkpoints of the latest earlier run that this master has found so far. */
+  /** The pinned checkpoints of earlier runs that this master has found and kept so far. */
   private final List<CheckpointInfo> previousRun = new ArrayList<>();
 
   /** The failure of the first validation that has failed; null if there is none. */
@@ -131,15 +131,25 @@ final class BestCheckpointSelector {
 
   /**
    * Unpins all earlier runs but the latest. Its best checkpoint is the fallback if this run fails
-   * or turns out worse, and the losses of two runs cannot be compared.
+   * or turns out worse, and the losses of two runs cannot be compared. A day is often repeated
+   * because its run has failed, so a repetition also keeps the latest run before that day.
    */
   private CompletableFuture<Void> keepPreviousRun(List<CheckpointInfo> pinned) {
     previousRun.addAll(pinned);
-    long latest = previousRun.stream().mapToLong(JobRun::numberOf).max().orElse(0);
+    List<Long> kept = List.of(latestRunBefore(Long.MAX_VALUE), latestRunBefore(run.firstOfDay()));
     List<CheckpointInfo> older =
-        previousRun.stream().filter(info -> JobRun.numberOf(info) < latest).toList();
+        previousRun.stream().filter(info -> !kept.contains(JobRun.numberOf(info))).toList();
     previousRun.removeAll(older);
     return FutureCombinators.all(older.stream().map(this::unpin).toList());
+  }
+
+  /** Returns -1 if there is none. */
+  private long latestRunBefore(long number) {
+    return previousRun.stream()
+        .mapToLong(JobRun::numberOf)
+        .filter(each -> each < number)
+        .max()
+        .orElse(-1);
   }
 
   private CompletableFuture<List<Candidate>> validateAll(List<CheckpointInfo> all) {

@@ -11,9 +11,10 @@ import java.util.concurrent.CompletableFuture;
 /**
  * One run of a job. Its checkpoints carry its number in their metadata, unless that is 0.
  *
+ * @param firstOfDay the first run of the same day; {@code number} unless runs are numbered by day
  * @param steps the step at which the run ends
  */
-public record JobRun(String job, long number, long steps) {
+public record JobRun(String job, long number, long firstOfDay, long steps) {
   static final String KEY = "run";
 
   static long numberOf(CheckpointInfo checkpoint) {
