@@ -23,7 +23,10 @@ public record ReleaseGate<I, O>(Scorer<I, O> scorer, double tolerance, Duration 
   /** Scores a loaded model. Higher is better, so negate a loss. May block and throw. */
   @FunctionalInterface
   public interface Scorer<I, O> {
-    /** The model serves no user, and is closed after this call. */
+    /**
+     * Receives the object that the loader has returned. It serves no user, and is closed after this
+     * call. No server runs it, so call {@link Model#checkAnswer} if the model relies on that check.
+     */
     double score(Model<I, O> model) throws Exception;
   }
 

@@ -10,7 +10,6 @@ import io.quorate.core.storage.Storage;
 import io.quorate.models.ModelCatalog.Standing;
 import io.quorate.models.ModelResults.Decision;
 import io.quorate.models.core.ModelEntry;
-import io.quorate.resilience.serving.ForwardingModel;
 import io.quorate.resilience.serving.Model;
 import java.time.Instant;
 import java.util.HashMap;
@@ -20,7 +19,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
@@ -86,27 +84,18 @@ final class ReleaseGateRunner<I, O> {
     this.loader = loader;
   }
 
-  /** Checks each answer as a model server does, so that no invalid answer is scored. */
-  private static final class CheckedModel<I, O> extends ForwardingModel<I, O> {
-    CheckedModel(Model<I, O> model) {
-      super(model);
-    }
-
-    @Override
-    public List<O> predict(List<I> inputs, CompletionStage<Void> abandoned) {
-      List<O> answers = super.predict(inputs, abandoned);
-      answers.forEach(this::checkAnswer);
-      return answers;
-    }
-  }
-
   Registration measure(Metrics metrics) {
     metrics.describe(SCORE, "The scores of both versions at a model's last gate on this member.");
+    scope.execute(() -> context.copy().listen(() -> samples.keySet().removeIf(this::isDeleted)));
     return metrics.include(() -> {
       Map<List<String>, Double> all = new HashMap<>();
       samples.values().forEach(all::putAll);
       return all;
     });
+  }
+
+  private boolean isDeleted(String name) {
+    return context.copy().find(name).filter(listing -> listing.entry().isDeleted()).isPresent();
   }
 
   /**
@@ -308,7 +297,7 @@ final class ReleaseGateRunner<I, O> {
     private double score(ModelFiles files) throws Exception {
       try (Model<I, O> model =
           Objects.requireNonNull(loader.load(files), "the loader returned null")) {
-        double score = gate.scorer().score(new CheckedModel<>(model));
+        double score = gate.scorer().score(model);
         log.info("gate scores name={} version={} score={}", files.name(), files.version(), score);
         return score;
       }

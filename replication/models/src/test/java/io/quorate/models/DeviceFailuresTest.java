@@ -33,7 +33,7 @@ class DeviceFailuresTest {
   }
 
   @Test
-  void a_gate_scores_no_rejected_answer() {
+  void a_scorer_can_check_the_answers_of_its_model() {
     try (Replicas all = Replicas.of("a")) {
       all.publish("one");
       all.isOutside = input -> input == 5;
@@ -47,7 +47,10 @@ class DeviceFailuresTest {
   }
 
   private static ReleaseGate<Integer, String> gateOn(int input) {
-    return ReleaseGate.of(model -> model.predict(List.of(input)).size());
+    return ReleaseGate.of(model -> {
+      model.predict(List.of(input)).forEach(model::checkAnswer);
+      return 1;
+    });
   }
 
   /**

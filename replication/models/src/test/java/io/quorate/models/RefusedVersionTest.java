@@ -131,6 +131,28 @@ class RefusedVersionTest {
   }
 
   @Test
+  void the_scores_of_a_deleted_model_leave_the_metrics() throws IOException {
+    try (ScoredNode<Double> node = withRefusal()) {
+      node.await(node.registry().delete(MODEL));
+
+      StringBuilder text = new StringBuilder();
+      ((MetricsRegistry) node.registry().environment().metrics()).writePrometheus(text);
+      assertThat(text).doesNotContain("model_gate_score{");
+    }
+  }
+
+  @Test
+  void a_scorer_gets_the_model_of_the_loader() {
+    try (ScoredNode<Double> node = new ScoredNode<>(VERSIONS)) {
+      ReleaseGate<Integer, Double> casting =
+          ReleaseGate.of(model -> ((ScoredNode.Version<Double>) model).function().apply(1));
+      node.await(node.registry().release(MODEL, "good", AT_ONCE, casting));
+
+      assertThat(verdict(node, "good").score()).hasValue(0.75);
+    }
+  }
+
+  @Test
   void a_rollback_returns_even_to_a_refused_version() {
     try (ScoredNode<Double> node = new ScoredNode<>(VERSIONS)) {
       node.await(node.registry().release(MODEL, "bad", AT_ONCE));

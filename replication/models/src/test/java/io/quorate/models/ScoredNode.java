@@ -11,6 +11,7 @@ import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.resilience.Deadline;
+import io.quorate.resilience.serving.Model;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +27,13 @@ import java.util.function.IntFunction;
 final class ScoredNode<T> implements AutoCloseable {
   static final String MODEL = "ranker";
 
+  record Version<T>(IntFunction<T> function) implements Model<Integer, T> {
+    @Override
+    public List<T> predict(List<Integer> inputs) {
+      return inputs.stream().map(function::apply).toList();
+    }
+  }
+
   final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
   final List<ModelRegistry.Answer<T>> answers = new ArrayList<>();
   private final SimNode<ModelRegistry<Integer, T>> node;
@@ -39,7 +47,7 @@ final class ScoredNode<T> implements AutoCloseable {
   ScoredNode(Map<String, IntFunction<T>> versions, Optional<ReleaseGate<Integer, T>> gate) {
     String self = "a=" + SimNode.addressOf(NodeId.of("a"));
     ModelRegistry.Loader<Integer, T> loader =
-        files -> inputs -> inputs.stream().map(versions.get(files.version())::apply).toList();
+        files -> new Version<>(versions.get(files.version()));
     node =
         sim.node(
             NodeId.of("a"),
