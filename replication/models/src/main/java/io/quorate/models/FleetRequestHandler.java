@@ -67,6 +67,8 @@ final class FleetRequestHandler {
       case RegistryMessage.Orders _,
           RegistryMessage.Outcomes _,
           RegistryMessage.Stored _,
+          RegistryMessage.FindOutcomes _,
+          RegistryMessage.Found _,
           RegistryMessage.Redirect _,
           RegistryMessage.ReadCatalog _,
           RegistryMessage.Page _,

@@ -29,7 +29,7 @@ final class OutcomeRecorder {
   private SortedMap<Cell, Sum> cells = new TreeMap<>();
   private OutcomeSpread stable = OutcomeSpread.NONE;
   private OutcomeSpread onTrial = OutcomeSpread.NONE;
-  private boolean hasOutcomes;
+  private boolean trialHasOutcomes;
   private boolean isClosed;
 
   OutcomeRecorder(String name, TrialId id, ReleaseOptions options) {
@@ -77,7 +77,7 @@ final class OutcomeRecorder {
     } else {
       stable = stable.plus(one);
     }
-    hasOutcomes = true;
+    trialHasOutcomes = true;
     return true;
   }
 
@@ -91,11 +91,11 @@ final class OutcomeRecorder {
   }
 
   /**
-   * Removes the sums since the last call; empty if there are none. Answers wait for the first
-   * outcome, so that an application without outcomes writes nothing.
+   * Removes the sums since the last call; empty if there are none. Answers wait for the trial's
+   * first outcome, so that an application without outcomes writes nothing.
    */
   synchronized Optional<OutcomeTally> take() {
-    if (!hasOutcomes || cells.isEmpty()) {
+    if (!hasUnsentSums()) {
       return Optional.empty();
     }
     OutcomeTally taken = new OutcomeTally(cells, stable, onTrial);
@@ -105,8 +105,18 @@ final class OutcomeRecorder {
     return Optional.of(taken);
   }
 
-  synchronized boolean hasUnsentOutcomes() {
-    return stable.count() + onTrial.count() > 0;
+  synchronized boolean hasUnsentSums() {
+    return trialHasOutcomes && !cells.isEmpty();
+  }
+
+  /** Returns whether answers are waiting for the trial's first outcome. */
+  synchronized boolean holdsAnswers() {
+    return !trialHasOutcomes && !cells.isEmpty();
+  }
+
+  /** Ends the wait of the answers, because another replica has stored outcomes of this trial. */
+  synchronized void releaseAnswers() {
+    trialHasOutcomes = true;
   }
 
   /** Refuses further outcomes. */

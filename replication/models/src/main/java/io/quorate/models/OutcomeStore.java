@@ -115,6 +115,11 @@ final class OutcomeStore {
                 store::delete));
   }
 
+  /** Any thread: returns whether this member has sums of a trial. */
+  CompletableFuture<Boolean> exists(String name, TrialId trial) {
+    return store.get(keyOf(name, trial), Read.LOCAL).thenApply(Optional::isPresent);
+  }
+
   /** Any thread: the sums of one trial as this member has them. */
   CompletableFuture<Optional<StoredOutcomes>> find(String name, TrialId trial) {
     return store

@@ -3,10 +3,12 @@ package io.quorate.models;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.models.core.TrialId;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -15,6 +17,9 @@ import org.slf4j.LoggerFactory;
  * Moves the sums of a replica's trials into the cluster's store. Each trial has one upload at a
  * time, which is repeated until it is stored; its number keeps it from counting twice. Owned by the
  * scope, unless stated otherwise.
+ *
+ * <p>The judge needs the answers of all replicas, even if only some replicas receive outcomes. A
+ * replica with answers alone therefore asks in each round whether the trial has outcomes.
  */
 final class OutcomeUploader {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
@@ -32,16 +37,20 @@ final class OutcomeUploader {
   private final RegistryContext context;
   private final Scope scope;
   private final Function<RegistryMessage.Outcomes, CompletableFuture<?>> store;
+  private final BiFunction<String, TrialId, CompletableFuture<Boolean>> hasOutcomes;
   private final List<Sender> senders = new CopyOnWriteArrayList<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private long opened;
   private volatile boolean isClosing;
 
   OutcomeUploader(
-      RegistryContext context, Function<RegistryMessage.Outcomes, CompletableFuture<?>> store) {
+      RegistryContext context,
+      Function<RegistryMessage.Outcomes, CompletableFuture<?>> store,
+      BiFunction<String, TrialId, CompletableFuture<Boolean>> hasOutcomes) {
     this.context = context;
     this.scope = context.scope();
     this.store = store;
+    this.hasOutcomes = hasOutcomes;
   }
 
   void follow(OutcomeRecorder recorder) {
@@ -103,6 +112,7 @@ final class OutcomeUploader {
     long sentNanos = beganNanos;
     long sequence;
     boolean isSending;
+    boolean isAsking;
     boolean isFinished;
 
     /** The upload that is not known to be stored. Written under the lock of this sender. */
@@ -113,7 +123,7 @@ final class OutcomeUploader {
     }
 
     synchronized boolean hasUnstoredOutcomes() {
-      return unconfirmed.isPresent() || recorder.hasUnsentOutcomes();
+      return unconfirmed.isPresent() || recorder.hasUnsentSums();
     }
 
     private synchronized Optional<RegistryMessage.Outcomes> next() {
@@ -149,7 +159,24 @@ final class OutcomeUploader {
         if (isClosing && senders.stream().noneMatch(Sender::hasUnstoredOutcomes)) {
           ended.complete(null);
         }
+      } else if (!isAsking && recorder.holdsAnswers()) {
+        askForOutcomes();
       }
+    }
+
+    /** After a failure, the next round asks again. */
+    private void askForOutcomes() {
+      isAsking = true;
+      sentNanos = scope.nowNanos();
+      scope.then(
+          FutureCombinators.begun(() -> hasOutcomes.apply(recorder.name, recorder.id)),
+          (exists, failure) -> {
+            isAsking = false;
+            if (failure == null && exists) {
+              recorder.releaseAnswers();
+              send();
+            }
+          });
     }
 
     private void sent(Throwable failure) {

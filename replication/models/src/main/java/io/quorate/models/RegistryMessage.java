@@ -60,6 +60,12 @@ sealed interface RegistryMessage {
   /** The answer to {@link Outcomes}. */
   record Stored() implements RegistryMessage {}
 
+  /** Asks any member whether the cluster has stored outcomes of a trial. Needs level 5. */
+  record FindOutcomes(String name, TrialId trial) implements RegistryMessage {}
+
+  /** The answer to {@link FindOutcomes}. */
+  record Found(boolean exists) implements RegistryMessage {}
+
   /** The answer of a member that is not the driver. */
   record Redirect(NodeId driver, Optional<Address> address) implements RegistryMessage {}
 

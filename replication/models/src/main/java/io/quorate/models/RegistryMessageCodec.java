@@ -99,7 +99,9 @@ enum RegistryMessageCodec implements Codec<RegistryMessage> {
         .kind(10, RegistryMessage.Resolve.class, TEXT, TEXT)
         .kind(11, RegistryMessage.Targets.class, BOOL, list("targets", 1, target), members)
         .kind(12, Outcomes.class, TEXT, TrialId.FORMAT, INT64, VARLONG, VARLONG, tally)
-        .kind(13, RegistryMessage.Stored.class);
+        .kind(13, RegistryMessage.Stored.class)
+        .kind(14, RegistryMessage.FindOutcomes.class, TEXT, TrialId.FORMAT)
+        .kind(15, RegistryMessage.Found.class, BOOL);
   }
 
   private static Codec<RegistryReplicaState> describeState() {

@@ -47,7 +47,7 @@ final class RegistryMessenger {
           request ->
               switch (request) {
                 case RegistryMessage.ReadCatalog _, RegistryMessage.ReadManifest _ -> READ;
-                case RegistryMessage.Outcomes _ -> OUTCOMES;
+                case RegistryMessage.Outcomes _, RegistryMessage.FindOutcomes _ -> OUTCOMES;
                 default -> CONTROL;
               });
 

@@ -97,16 +97,21 @@ final class RegistryReplica {
     this.outcomes =
         new OutcomeUploader(
             context,
-            upload -> supply.member.isPresent() ? supply.member.get().add(upload) : send(upload));
+            upload -> supply.member.isPresent() ? supply.member.get().add(upload) : send(upload),
+            (name, trial) ->
+                supply.member.isPresent()
+                    ? supply.member.get().outcomes.exists(name, trial)
+                    : send(new RegistryMessage.FindOutcomes(name, trial))
+                        .thenApply(new RegistryMessage.Found(true)::equals));
   }
 
-  /** Sends an upload to the driver, so that the uploads of a fleet share their writes. */
-  private CompletableFuture<?> send(RegistryMessage.Outcomes upload) {
+  /** Sends a request to the driver, so that the uploads of a fleet share their writes. */
+  private CompletableFuture<RegistryMessage> send(RegistryMessage request) {
     NodeId driver =
         client
             .driver()
             .orElseThrow(() -> new RefusedException("the replica has not reached the driver"));
-    return context.wire().ask(driver, upload, ReleaseDriverClient.TIMEOUT);
+    return context.wire().ask(driver, request, ReleaseDriverClient.TIMEOUT);
   }
 
   void begin() {
@@ -301,6 +306,8 @@ final class RegistryReplica {
           RegistryMessage.Leave _,
           RegistryMessage.Outcomes _,
           RegistryMessage.Stored _,
+          RegistryMessage.FindOutcomes _,
+          RegistryMessage.Found _,
           RegistryMessage.Redirect _,
           RegistryMessage.Page _,
           RegistryMessage.Bytes _,

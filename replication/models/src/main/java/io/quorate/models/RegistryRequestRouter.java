@@ -21,9 +21,13 @@ record RegistryRequestRouter(RegistryReplica replica, Optional<RegistryMember> m
 
   private static CompletableFuture<RegistryMessage> answer(
       RegistryMember member, NodeId from, RegistryMessage request) {
-    return request instanceof RegistryMessage.Outcomes upload
-        ? member.add(upload).thenApply(_ -> new RegistryMessage.Stored())
-        : member.driver.answer(from, request);
+    return switch (request) {
+      case RegistryMessage.Outcomes upload ->
+          member.add(upload).thenApply(_ -> new RegistryMessage.Stored());
+      case RegistryMessage.FindOutcomes find ->
+          member.outcomes.exists(find.name(), find.trial()).thenApply(RegistryMessage.Found::new);
+      default -> member.driver.answer(from, request);
+    };
   }
 
   @Override

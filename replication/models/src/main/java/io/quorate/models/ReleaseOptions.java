@@ -64,8 +64,8 @@ import java.util.List;
  * @param patience the longest wait for replicas that are loading, and for the calls of a step
  * @param probationCalls the compared calls that the version must answer after it has got all users.
  *     Until then the previous version stays loaded, and can return by itself
- * @param probationTime the shortest probation. There is none if this and {@code probationCalls} are
- *     0
+ * @param probationTime the shortest probation. It lasts longer while the outcomes that have arrived
+ *     are clearly lower. There is none if this and {@code probationCalls} are 0
  * @param allowsSignatureChange true if inputs and outputs may differ from those of the main version
  */
 public record ReleaseOptions(

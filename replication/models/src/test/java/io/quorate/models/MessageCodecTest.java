@@ -118,7 +118,9 @@ class MessageCodecTest {
         new RegistryMessage.Targets(
             true, List.of(new RegistryMessage.Target("t", "z")), List.of(ADDRESS)),
         UPLOAD,
-        new RegistryMessage.Stored());
+        new RegistryMessage.Stored(),
+        new RegistryMessage.FindOutcomes("m", UPLOAD.trial()),
+        new RegistryMessage.Found(true));
   }
 
   @Test
@@ -158,7 +160,8 @@ class MessageCodecTest {
                 + "000005000101030003044000000000000000050607010101610000000000000009000000000000"
                 + "00000102013201310003044000000000000000050607010001310301013101640107036d2f3101"
                 + "08036d2f31010201090701010166010173010a016d017a010b01010174017a0103683a31"
-                + ("010c016d0101320131" + "0000000000000007" + "0109" + TALLY_HEX + "010d"));
+                + ("010c016d0101320131" + "0000000000000007" + "0109" + TALLY_HEX + "010d")
+                + ("010e016d0101320131" + "010f01"));
   }
 
   @Test

@@ -9,9 +9,13 @@ import io.quorate.resilience.Deadline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.ToDoubleFunction;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
 class OutcomesTest {
@@ -88,6 +92,80 @@ class OutcomesTest {
       rate[0] = 0.04;
       all.run(60);
       assertThat(all.status("a").main()).contains("one");
+    }
+  }
+
+  /** Calls a random node 20 times a second. */
+  private static void visit(
+      Replicas all, List<String> nodes, Consumer<ModelRegistry.Answer<String>> then) {
+    all.sim.every(
+        Duration.ofMillis(50),
+        () ->
+            all.on(any(all, nodes))
+                .answer(MODEL, "user " + all.random.nextInt(100_000), 1, Deadline.none())
+                .thenAccept(then));
+  }
+
+  private static void reportAfter(
+      Replicas all, String node, int seconds, ModelRegistry.Answer<String> answer, double outcome) {
+    all.sim.at(
+        Duration.ofSeconds(seconds),
+        () -> all.on(node).reportOutcome(MODEL, answer.receipt(), outcome));
+  }
+
+  /** The default probation outlasts both delays, but ends before the verdict on the longer one. */
+  @ParameterizedTest
+  @CsvSource({"5, 0.25, 600", "570, 0.6, 1200", "60, 0.25, 3000"})
+  void a_version_with_lower_optional_ratings_does_not_pass_its_probation(
+      int delaySeconds, double ratedShare, int limitSeconds) {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      all.publish("two");
+      visit(
+          all,
+          all.running(),
+          answer -> {
+            boolean isNew = answer.version().equals("two");
+            if (all.random.nextDouble() < (isNew ? ratedShare : 0.6)) {
+              reportAfter(all, "a", delaySeconds, answer, (isNew ? 2 : 3) + all.random.nextInt(3));
+            }
+          });
+      ReleaseOptions plan =
+          ReleaseOptions.defaults().withSteps(50).withStepTime(Duration.ofSeconds(60));
+      all.await(all.first().release(MODEL, "two", plan));
+      for (int second = 0; second < limitSeconds && isMain(all, "two"); second += 10) {
+        all.run(10);
+      }
+
+      assertThat(all.status("a").main()).contains("one");
+    }
+  }
+
+  private static boolean isMain(Replicas all, String version) {
+    return all.status("a").main().orElseThrow().equals(version);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_better_version_with_later_clicks_stays_if_one_replica_reports_all_outcomes(
+      boolean isRemote) {
+    try (Replicas all = isRemote ? Replicas.fleet(1, 3) : Replicas.of("a", "b", "c")) {
+      all.release("one");
+      all.publish("two");
+      List<String> nodes = isRemote ? all.pods() : all.running();
+      all.await(all.first().split(MODEL, "two", 50));
+      visit(
+          all,
+          nodes.subList(1, 3),
+          answer -> {
+            boolean isNew = answer.version().equals("two");
+            boolean clicks = all.random.nextDouble() < (isNew ? 0.55 : 0.5);
+            int seconds = !clicks ? 0 : isNew ? 180 : 10;
+            reportAfter(all, nodes.getFirst(), seconds, answer, clicks ? 1 : 0);
+          });
+      all.run(120);
+
+      assertThat(all.first().models().getFirst().candidate()).contains("two");
     }
   }
 

@@ -9,6 +9,7 @@ import io.quorate.resilience.Deadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -116,6 +117,24 @@ class StoredResultsTest {
       pods.forEach(pod -> all.node(pod).stop());
 
       assertThat(stored(all)).isEqualTo(counted).isGreaterThan(2_000);
+    }
+  }
+
+  @Test
+  void a_trial_without_outcomes_stores_nothing_and_does_not_delay_a_stop() {
+    try (ScoredNode<Integer> node = new ScoredNode<>(Map.of("one", i -> i, "two", i -> i))) {
+      node.await(node.registry().release(MODEL, "one"));
+      node.await(node.registry().split(MODEL, "two", 50));
+      for (int second = 0; second < 10; second++) {
+        node.await(node.registry().answer(MODEL, "user " + second, 1, Deadline.none()));
+        node.sim.run(Duration.ofSeconds(1));
+      }
+
+      assertThat(node.await(node.store().scanPrefix("outcomes/")).items()).isEmpty();
+      long beganNanos = node.sim.nowNanos();
+      node.await(node.registry().shutdown());
+      assertThat(Duration.ofNanos(node.sim.nowNanos() - beganNanos))
+          .isLessThan(Duration.ofSeconds(4));
     }
   }
 

@@ -33,6 +33,9 @@ public final class ReleaseCore {
 
   private Optional<String> outcomeObjection = Optional.empty();
 
+  /** Extends the probation, since its end would also end the wait for late outcomes. */
+  private Optional<String> provisionalObjection = Optional.empty();
+
   /** The latest failure of a call, as a suffix for a reason; empty before the first. */
   private String quote = "";
 
@@ -142,6 +145,7 @@ public final class ReleaseCore {
   /** Judges the stored outcomes of this trial, for the next decisions. */
   public void judge(OutcomeTally outcomes, long wallSeconds) {
     outcomeObjection = OutcomeJudge.objection(outcomes, wallSeconds);
+    provisionalObjection = OutcomeJudge.provisionalObjection(outcomes);
   }
 
   private static boolean hasServed(ReleaseOptions options, TrialTally tally, long nanos) {
@@ -196,7 +200,9 @@ public final class ReleaseCore {
     TrialTally own = total.since(beforePhase);
     if (leases.isComplete()
         && hasServed(probation.options(), own, leases.nowNanos() - phaseNanos)) {
-      return onceJudged(new TrialDecision.Pass(), leases);
+      return provisionalObjection.isPresent()
+          ? new TrialDecision.Wait("waiting for late outcomes; so far " + provisionalObjection.get())
+          : onceJudged(new TrialDecision.Pass(), leases);
     }
     int needed = probation.options().probationCalls();
     String progress =

@@ -11,7 +11,9 @@ import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -106,6 +108,50 @@ class ReleaseCoreTest {
 
     all(2, i -> TrialTally.ofNumbers(good.toNumbers()));
     assertThat(run(CANARY, 2)).isEqualTo(new TrialDecision.Advance());
+  }
+
+  /** The outcomes of a step of half the users: each group has 100 answers of each version. */
+  private static OutcomeTally clicks(int ownClicks, int ownDelaySeconds) {
+    SortedMap<OutcomeTally.Cell, OutcomeTally.Sum> cells = new TreeMap<>();
+    OutcomeSpread[] spreads = {OutcomeSpread.NONE, OutcomeSpread.NONE};
+    for (int group = 0; group < OutcomeTally.GROUPS; group++) {
+      for (int own = 0; own < 2; own++) {
+        int clicks = (own == 1 ? ownClicks : 30) + group % 2;
+        cells.put(
+            new OutcomeTally.Cell(OutcomeTally.cellOf(0, own == 1, group), 1),
+            new OutcomeTally.Sum(100, 67 + clicks, clicks));
+        spreads[own] =
+            spreads[own]
+                .plus(OutcomeSpread.of(0, 0))
+                .plus(OutcomeSpread.of(1, own == 1 ? ownDelaySeconds : 10));
+      }
+    }
+    return new OutcomeTally(cells, spreads[0], spreads[1]);
+  }
+
+  @Test
+  void a_probation_waits_only_while_late_outcomes_may_excuse_a_loss() {
+    all(1, _ -> TrialTally.NONE);
+    run(PROBATION, 1);
+    all(1, _ -> pairs(100_000, 0, 0));
+    ModelEntry tried = PROBATION.withProbation(PROBATION.probation().map(Probation::asTried));
+    ReleaseCore judge = Objects.requireNonNull(core);
+
+    judge.judge(clicks(0, 10), 700);
+    assertThat(run(tried, 700).toString()).contains("Wait", "waiting for late outcomes");
+    judge.judge(clicks(0, 10), 3_601);
+    assertThat(run(tried, 1)).isInstanceOf(TrialDecision.RollBack.class);
+    judge.judge(clicks(32, 900), 900);
+    assertThat(run(tried, 1)).isEqualTo(new TrialDecision.Pass());
+  }
+
+  @Test
+  void a_step_does_not_wait_for_late_outcomes() {
+    all(1, _ -> pairs(100_000, 0, 0));
+    run(CANARY, 1);
+    Objects.requireNonNull(core).judge(clicks(0, 10), 20);
+
+    assertThat(run(CANARY, 10)).isEqualTo(new TrialDecision.Advance());
   }
 
   @Test
