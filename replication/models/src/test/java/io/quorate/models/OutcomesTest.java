@@ -141,6 +141,34 @@ class OutcomesTest {
     }
   }
 
+  @Test
+  void a_better_version_passes_its_probation_once_its_late_clicks_have_arrived() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      all.publish("two");
+      visit(
+          all,
+          all.running(),
+          answer -> {
+            boolean isNew = answer.version().equals("two");
+            boolean clicks = all.random.nextDouble() < (isNew ? 0.55 : 0.5);
+            reportAfter(all, "a", !clicks ? 0 : isNew ? 700 : 10, answer, clicks ? 1 : 0);
+          });
+      ReleaseOptions plan =
+          ReleaseOptions.defaults().withSteps(50).withStepTime(Duration.ofSeconds(60));
+      all.await(all.first().release(MODEL, "two", plan));
+      all.run(620);
+      assertThat(all.await(all.first().results(MODEL)).outcomes())
+          .allMatch(ModelResults.Outcomes::isRunning);
+      all.run(800);
+
+      assertThat(all.status("a").main()).contains("two");
+      assertThat(all.await(all.first().results(MODEL)).outcomes())
+          .hasSize(2)
+          .noneMatch(ModelResults.Outcomes::isRunning);
+    }
+  }
+
   private static boolean isMain(Replicas all, String version) {
     return all.status("a").main().orElseThrow().equals(version);
   }

@@ -46,8 +46,7 @@ final class ScoredNode<T> implements AutoCloseable {
 
   ScoredNode(Map<String, IntFunction<T>> versions, Optional<ReleaseGate<Integer, T>> gate) {
     String self = "a=" + SimNode.addressOf(NodeId.of("a"));
-    ModelRegistry.Loader<Integer, T> loader =
-        files -> new Version<>(versions.get(files.version()));
+    ModelRegistry.Loader<Integer, T> loader = files -> new Version<>(versions.get(files.version()));
     node =
         sim.node(
             NodeId.of("a"),

@@ -201,7 +201,8 @@ public final class ReleaseCore {
     if (leases.isComplete()
         && hasServed(probation.options(), own, leases.nowNanos() - phaseNanos)) {
       return provisionalObjection.isPresent()
-          ? new TrialDecision.Wait("waiting for late outcomes; so far " + provisionalObjection.get())
+          ? new TrialDecision.Wait(
+              "waiting for late outcomes; so far " + provisionalObjection.get())
           : onceJudged(new TrialDecision.Pass(), leases);
     }
     int needed = probation.options().probationCalls();

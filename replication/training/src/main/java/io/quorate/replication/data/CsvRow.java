@@ -30,9 +30,9 @@ public final class CsvRow {
    * thousands. A percentage is a fraction: {@code 12%} is 0.12.
    *
    * <p>The mark in {@code 1,234} may separate decimals or thousands. The other numbers in the first
-   * 64 KiB of the file decide, and those of the same column take precedence. Other columns
-   * prove thousands only if this column also has whole numbers from 10 to 999. Without evidence,
-   * the number is refused. So is {@code 1.234} in a file with semicolons.
+   * 64 KiB of the file decide, and those of the same column take precedence. Other columns prove
+   * thousands only if this column also has whole numbers from 10 to 999. Without evidence, the
+   * number is refused. So is {@code 1.234} in a file with semicolons.
    *
    * @throws IllegalArgumentException if the cell is empty or not a number, or the file has no such
    *     column

@@ -16,8 +16,8 @@ import java.util.stream.IntStream;
  * <p>The file has any form that {@link ExampleFormat#csvByName(ExampleFormat.Parser)} reads, but
  * its header is optional. The first row is the header if it has a word above a column of numbers.
  * Words for a missing value, such as {@code NA}, do not count. If no column of numbers decides, the
- * first row is the header unless one of its cells occurs again in its column. The table omits
- * empty columns, and the row and column numbers that pandas writes.
+ * first row is the header unless one of its cells occurs again in its column. The table omits empty
+ * columns, and the row and column numbers that pandas writes.
  *
  * @since 0.5.0
  */
