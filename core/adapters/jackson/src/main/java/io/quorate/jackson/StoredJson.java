@@ -82,7 +82,10 @@ record StoredJson(String type, Set<String> unknownNames) {
     return Optional.empty();
   }
 
-  /** Copies the unknown fields of {@code stored} to the same places in {@code next}. */
+  /**
+   * Copies the unknown fields of {@code stored} to the same places in {@code next}. A null is left
+   * out: under the new name of a renamed field, it would hide a value under the former name.
+   */
   void copyUnknownFields(JsonNode stored, JsonNode known, JsonNode next) {
     if (stored.isArray() && known.isArray() && next.isArray()) {
       copyToElements(stored, known, next);
@@ -91,11 +94,19 @@ record StoredJson(String type, Set<String> unknownNames) {
         String name = field.getKey();
         if (known.has(name) && next.has(name)) {
           copyUnknownFields(field.getValue(), known.get(name), next.get(name));
-        } else if (!known.has(name) && !next.has(name) && unknownNames.contains(name)) {
+        } else if (!known.has(name) && !next.has(name) && isSetAndUnknown(field)) {
           object.set(name, field.getValue());
         }
       }
     }
+  }
+
+  private boolean isSetAndUnknown(Map.Entry<String, JsonNode> field) {
+    return unknownNames.contains(field.getKey()) && !field.getValue().isNull();
+  }
+
+  private static boolean isSetIn(JsonNode element, String name) {
+    return element.findValues(name).stream().anyMatch(value -> !value.isNull());
   }
 
   /** An element has no identity, so only an unchanged element can get its fields back. */
@@ -109,8 +120,7 @@ record StoredJson(String type, Set<String> unknownNames) {
       if (place >= 0) {
         copyUnknownFields(element, read, unmatched.remove(place));
       } else if (homeless.isEmpty()) {
-        homeless =
-            unknownNames.stream().filter(name -> element.findValue(name) != null).findFirst();
+        homeless = unknownNames.stream().filter(name -> isSetIn(element, name)).findFirst();
       }
     }
     // Without a new element, the missing one was removed, not changed.

@@ -232,4 +232,12 @@ class ChangedTypeTest {
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("@JsonIgnoreProperties(\"gift\")");
   }
+
+  @Test
+  void an_unknown_field_that_is_null_prevents_no_change_of_a_list_element() {
+    Cart changed = new Cart("ada", List.of(new Line("tea", 9), MUG), null);
+
+    assertThat(rewrite(Cart.class, CART.replace("true", "null"), changed))
+        .contains("{'item':'tea','price':9}");
+  }
 }

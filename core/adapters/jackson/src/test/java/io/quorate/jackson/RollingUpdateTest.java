@@ -280,4 +280,14 @@ class RollingUpdateTest {
         .hasMessageContaining("blocked");
     assertThat(await(teams.get("red")).orElseThrow().value()).isEqualTo(team);
   }
+
+  @Test
+  void a_null_under_the_new_name_does_not_erase_what_old_code_writes_under_the_former_name() {
+    await(customers(AliasedCustomer.class).put("ada", new AliasedCustomer("Ada", null)));
+
+    await(customers(Customer.class).update("ada", _ -> new Customer("Ada", "ada@example.org")));
+
+    assertThat(await(customers(AliasedCustomer.class).get("ada")).orElseThrow().value().email())
+        .isEqualTo("ada@example.org");
+  }
 }
