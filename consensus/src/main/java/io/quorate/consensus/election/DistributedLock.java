@@ -96,12 +96,13 @@ public final class DistributedLock {
   /**
    * Waits for the lock, runs {@code work} on the calling thread, and releases the lock. An
    * interrupt ends the wait, withdraws the request, and stays set. Closing treats the work as that
-   * of {@link #withLock}. Use that method for work that returns a future: this one does not wait
-   * for it.
+   * of {@link #withLock}. If the work returns a {@link CompletionStage}, this call waits until that
+   * stage completes. After an interrupt of this second wait, the stage still keeps the lock.
    *
    * @throws RefusedException if the work did not run: the lock did not become free within {@code
    *     timeout}, or the wait was interrupted
-   * @throws IndeterminateException in the cases that {@link #withLock} names
+   * @throws IndeterminateException in the cases that {@link #withLock} names, or if the second wait
+   *     was interrupted
    * @since 0.5.0
    */
   public <T, X extends Exception> T callWithLock(
@@ -111,7 +112,7 @@ public final class DistributedLock {
   }
 
   /**
-   * As {@link #callWithLock}, for work without a result.
+   * As {@link #callWithLock}, for work without a result. The work must wait for its own futures.
    *
    * @since 0.5.0
    */

@@ -114,12 +114,14 @@ public final class SharedSemaphore {
   /**
    * Waits for {@code count} permits, runs {@code work} on the calling thread, and releases the
    * permits. An interrupt ends the wait, withdraws the request, and stays set. Closing treats the
-   * work as that of {@link #withPermits}. Use that method for work that returns a future: this one
-   * does not wait for it.
+   * work as that of {@link #withPermits}. If the work returns a {@link CompletionStage}, this call
+   * waits until that stage completes. After an interrupt of this second wait, the stage still keeps
+   * the permits.
    *
    * @throws RefusedException if the work did not run: the permits were not available within {@code
    *     timeout}, or the wait was interrupted
-   * @throws IndeterminateException in the cases that {@link #withPermits} names
+   * @throws IndeterminateException in the cases that {@link #withPermits} names, or if the second
+   *     wait was interrupted
    * @since 0.5.0
    */
   public <T, X extends Exception> T callWithPermits(
