@@ -22,10 +22,13 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -152,6 +155,52 @@ class BlockingCodeTest {
 
     assertThat(caught).isEqualTo(Thread.currentThread().getName());
     assertThat(lock.callWithLock(LONG, DistributedLock.Held::fencingToken)).isPositive();
+  }
+
+  @Test
+  void work_that_returns_a_future_keeps_the_lock_until_that_future_ends() {
+    DistributedLock lock = cluster.coordination().lock("asynchronous");
+
+    CompletableFuture<?> rival = lock.callWithLock(LONG, _ -> lock.acquire(Duration.ofMillis(200)));
+
+    assertThat(rival).isDone();
+    assertThat(rival.join()).isEqualTo(Optional.empty());
+    assertThat(lock.callWithLock(LONG, DistributedLock.Held::isHeld)).isTrue();
+  }
+
+  @Test
+  void an_interrupt_ends_the_wait_for_the_future_of_work_which_keeps_its_lock() {
+    DistributedLock lock = cluster.coordination().lock("interrupted");
+    CompletableFuture<Void> work = new CompletableFuture<>();
+
+    assertThatThrownBy(() ->
+            lock.callWithLock(
+                LONG,
+                _ -> {
+                  Thread.currentThread().interrupt();
+                  return work;
+                }))
+        .isInstanceOf(IndeterminateException.class);
+
+    assertThat(Thread.interrupted()).isTrue();
+    assertThat(await(lock.acquire(Duration.ofMillis(200)))).isEmpty();
+    work.complete(null);
+    assertThat(lock.callWithLock(LONG, DistributedLock.Held::isHeld)).isTrue();
+  }
+
+  @Test
+  @Tag("slow")
+  void functions_that_wait_for_updates_of_other_keys_do_not_block_each_other() {
+    var counts = cluster.store("nested", Codec.STRING, Codec.LONG);
+
+    var updates =
+        IntStream.range(0, 2_100)
+            .mapToObj(i ->
+                counts.update(
+                    "outer " + i, _ -> await(counts.update("inner " + i, _ -> 1L)).value()))
+            .toList();
+
+    assertThat(updates.stream().mapToLong(update -> await(update).value()).sum()).isEqualTo(2_100);
   }
 
   @Test

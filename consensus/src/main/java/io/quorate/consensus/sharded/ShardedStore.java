@@ -361,6 +361,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
     }
 
     @Override
+    public Object group() {
+      return List.of(ShardedStore.this, layout.newest().map(now -> now.shardOf(key)));
+    }
+
+    @Override
     public CompletableFuture<?> earlierWrites(CallingThread thread) {
       return writeOrder.allEnded(thread, key);
     }

@@ -46,7 +46,6 @@ import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.argument.DurationClamp;
 import io.quorate.core.argument.Text;
@@ -337,20 +336,15 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    * @param change gets the present value, if there is one, and must not return null. It runs on a
    *     callback thread, and may block, but not for another update of the same key
    * @return the written value. Fails with the exception of {@code change}, which prevents the write,
-   *     or after 30 seconds of other writes or of a blocked function. Refused for a key that this
-   *     process {@linkplain #register registers} or keeps
+   *     and is refused if other writes come first for 30 seconds, or if {@code change} blocks for
+   *     30 seconds. Also refused for a key that this process {@linkplain #register registers} or
+   *     keeps, until it closes that registration
    * @since 0.4.0
    */
   public CompletableFuture<Versioned<V>> update(
       K key, Function<? super Optional<V>, ? extends V> change) {
     Objects.requireNonNull(change, "change");
     byte[] bytes = encode(key);
-    if (kept.contains(access.identityOf(bytes))) {
-      return CompletableFuture.failedFuture(
-          new RefusedException(
-              "this process registers or keeps the key, so the update would not last; close that"
-                  + " registration, and register the new value"));
-    }
     K own = decode(bytes.clone());
     Consumer<Throwable> begun = meters.writes().begin();
     CompletableFuture<Versioned<V>> updated =
@@ -381,9 +375,14 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     }
 
     @Override
+    public Object group() {
+      return access.identity();
+    }
+
+    @Override
     public CompletableFuture<?> earlierWrites(CallingThread thread) {
       // The replicas apply the commands of this process in the order of their submission.
-      return unknownFields.submitted();
+      return CompletableFuture.allOf(unknownFields.submitted(), kept.requireReleased(identity()));
     }
 
     @Override

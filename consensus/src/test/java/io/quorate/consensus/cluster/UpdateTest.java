@@ -3,12 +3,16 @@ package io.quorate.consensus.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -210,8 +214,9 @@ class UpdateTest {
     assertThatThrownBy(() -> nodes.await(nodes.prices("a").update("offer", _ -> 2L)))
         .hasMessageContaining("register the new value");
     offer.close();
-    nodes.pass(2);
-    assertThat(nodes.await(prices.update("offer", _ -> 2L)).value()).isEqualTo(2);
+    assertThat(nodes.await(prices.update("offer", old -> old.orElse(5L) + 1)).value()).isEqualTo(6);
+    nodes.pass(40);
+    assertThat(nodes.price("b", "offer")).isEqualTo(6);
   }
 
   @Test
@@ -258,5 +263,100 @@ class UpdateTest {
 
     assertThatThrownBy(() -> update.getNow(null)).hasCauseInstanceOf(IndeterminateException.class);
     assertThat(calls).hasValue(1);
+  }
+
+  @Test
+  void a_large_value_at_the_end_of_combined_updates_fails_only_its_own_update() {
+    ShardedStore<String, byte[]> files = nodes.files("a");
+    List<CompletableFuture<Versioned<byte[]>>> updates =
+        IntStream.range(0, 10).mapToObj(_ -> files.update("log", UpdateTest::longer)).toList();
+    CompletableFuture<?> huge = files.update("log", _ -> new byte[4 << 20]);
+
+    assertThatThrownBy(() -> nodes.await(huge)).hasCauseInstanceOf(IllegalArgumentException.class);
+    assertThat(updates).allMatch(nodes::succeeds);
+    for (CompletableFuture<Versioned<byte[]>> earlier : updates.subList(0, 9)) {
+      assertThat(nodes.await(files.compareAndSet("log", earlier.join().version(), new byte[0])))
+          .isEmpty();
+    }
+    assertThat(nodes.await(files.get("log")).orElseThrow().value()).hasSize(10);
+  }
+
+  @Test
+  @Tag("slow")
+  void an_update_that_is_refused_after_its_time_limit_has_no_effect() {
+    separateZones(60);
+    ConsistentStore<String, Long> prices = nodes.prices(nodes.follower());
+    for (int millis = 55; millis < 85; millis++) {
+      String key = "account " + millis;
+      Duration work = Duration.ofMillis(millis);
+      List<CompletableFuture<?>> updates = new ArrayList<>();
+      for (int i = 0; i < 200; i++) {
+        updates.add(prices.update(key, old -> slowlyIncrement(old, work)));
+      }
+      long refused = updates.stream().filter(its -> !nodes.succeeds(its) && isRefused(its)).count();
+      nodes.pass(1);
+
+      assertThat(refused).isPositive();
+      assertThat(nodes.price("a", key)).isEqualTo(updates.size() - refused);
+    }
+  }
+
+  private long slowlyIncrement(Optional<Long> old, Duration work) {
+    nodes.simulation.takeTime(work);
+    return old.orElse(0L) + 1;
+  }
+
+  private static boolean isRefused(CompletableFuture<?> update) {
+    return update.exceptionNow() instanceof RefusedException;
+  }
+
+  @Test
+  @Tag("slow")
+  void a_key_whose_updates_arrive_faster_than_a_read_recovers_from_a_blocked_function() {
+    separateZones(40);
+    ConsistentStore<String, Long> prices = nodes.prices(nodes.follower());
+    CompletableFuture<?> blocked =
+        prices.update("visits", old -> slowlyIncrement(old, Duration.ofSeconds(31)));
+    List<CompletableFuture<?>> updates = new ArrayList<>();
+    for (int i = 0; i < 4_000; i++) {
+      updates.add(prices.update("visits", old -> old.orElse(0L) + 1));
+      nodes.simulation.run(Duration.ofMillis(10));
+    }
+
+    assertThat(blocked).matches(UpdateTest::isRefused);
+    assertThat(updates.subList(3_500, 3_900)).allMatch(CompletableFuture::isDone);
+    assertThat(updates.subList(3_500, 3_900)).allMatch(nodes::succeeds);
+    assertThat(updates.stream().filter(nodes::succeeds).count())
+        .isEqualTo(nodes.price("a", "visits"));
+  }
+
+  @Test
+  @Tag("slow")
+  void the_outage_of_one_store_delays_no_update_of_another() {
+    Environment web = nodes.simulation.environment(NodeId.of("web"));
+    ConsistentStore<String, Long> prices =
+        Coordination.remote(web, Nodes.ids("a", "b", "c"))
+            .store("prices", Codec.STRING, Codec.LONG);
+    ConsistentStore<String, Long> clicks =
+        ConsistentStore.remote(web, "clicks", Nodes.ids("absent"), Codec.STRING, Codec.LONG);
+    nodes.await(prices.put("mug", 1L));
+
+    IntStream.range(0, 5_000).forEach(i -> clicks.update("user " + i, _ -> 1L));
+    CompletableFuture<?> updated = prices.update("mug", _ -> 2L);
+    nodes.pass(1);
+
+    assertThat(updated).isCompleted();
+  }
+
+  @Test
+  @Tag("slow")
+  void a_burst_of_updates_of_distinct_keys_does_not_overload_the_shards() {
+    ShardedStore<String, byte[]> files = nodes.files("b");
+    List<CompletableFuture<Versioned<byte[]>>> updates =
+        IntStream.range(0, 20_000)
+            .mapToObj(i -> files.update("f" + i, UpdateTest::longer))
+            .toList();
+
+    assertThat(updates.stream().filter(nodes::succeeds).count()).isEqualTo(20_000);
   }
 }

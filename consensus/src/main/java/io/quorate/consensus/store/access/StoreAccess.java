@@ -116,6 +116,11 @@ public interface StoreAccess extends AutoCloseable {
     return List.of(this, ByteBuffer.wrap(key));
   }
 
+  /** A value that is equal for all views of one store. */
+  default Object identity() {
+    return this;
+  }
+
   /** Notes that a component keeps its layout under {@code key}, which no restore may revert. */
   default void markAgreed(byte[] key) {}
 

@@ -196,6 +196,11 @@ public final class ViewAccess implements StoreAccess {
   }
 
   @Override
+  public Object identity() {
+    return store.identity();
+  }
+
+  @Override
   public Object identityOf(byte[] key) {
     return store.identityOf(full(key));
   }

@@ -5,19 +5,16 @@ import io.quorate.consensus.store.access.CallingThread;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.SequencedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -30,13 +27,13 @@ import java.util.random.RandomGenerator;
  *
  * <p>A process takes {@linkplain UpdateTurn turns} for a key that it has recently tried to update.
  * A conflict alone would not do as the sign of contention, since the fastest process meets none.
+ *
+ * <p>The time limit of an update never interrupts an attempt. An attempt takes the oldest updates,
+ * so behind a backlog, every attempt has one whose time is about to end.
  */
 public final class KeyUpdater {
   private static final long TIMEOUT_SECONDS = 30;
   private static final int MAX_COMBINED = 1_024;
-
-  /** Further keys wait here, so that a burst of updates does not overload the leader. */
-  private static final int MAX_ATTEMPTS = 2_048;
 
   /** The pause after a conflict is random, and lasts for up to this many attempts. */
   private static final int MAX_PAUSE_ATTEMPTS = 4;
@@ -58,11 +55,7 @@ public final class KeyUpdater {
   /** The keys whose lines have ended last. Cleared {@link #RECENT_NANOS} after its first entry. */
   private final SequencedSet<Object> recent = new LinkedHashSet<>();
 
-  /** The lines that wait for one of the running attempts to end. */
-  private final Queue<Line> waiting = new ArrayDeque<>();
-
-  /** The lines that wait for a turn or run an attempt. At most {@link #MAX_ATTEMPTS}. */
-  private int attempts;
+  private final AttemptLimiter limiter = new AttemptLimiter();
 
   /** The result of an update's function, and its stored form, which must not change afterwards. */
   public record Change<V>(V value, byte[] encoded) {}
@@ -108,23 +101,21 @@ public final class KeyUpdater {
     return update.reply;
   }
 
-  private void expire(PendingUpdate<?> update) {
-    String time = TIMEOUT_SECONDS + " seconds";
-    update.fail(
-        update.isWriting
-            ? new IndeterminateException("the update was not confirmed within " + time)
-            : new RefusedException(
-                "other writes of the key came first, or a function has blocked, for " + time));
-    Line line = lines.get(update.key.identity());
-    if (line != null) {
-      line.attempt.ifPresent(running -> running.withdraw(update));
-      line.advance();
+  private static void expire(PendingUpdate<?> update) {
+    update.isOverdue = true;
+    if (!update.isInAttempt) {
+      update.fail(
+          new RefusedException(
+              "other writes came first, or the store was unavailable, for "
+                  + TIMEOUT_SECONDS
+                  + " seconds"));
     }
   }
 
-  private void admit() {
-    while (attempts < MAX_ATTEMPTS && !waiting.isEmpty()) {
-      waiting.remove().askForTurn();
+  private static void leaveAttempt(PendingUpdate<?> update) {
+    update.isInAttempt = false;
+    if (update.isOverdue && !update.ended.isDone()) {
+      expire(update);
     }
   }
 
@@ -142,7 +133,6 @@ public final class KeyUpdater {
   private final class Line {
     private final Object identity;
     private final SequencedSet<PendingUpdate<?>> open = new LinkedHashSet<>();
-    private Optional<UpdateAttempt> attempt = Optional.empty();
 
     /** True from the request for a turn until the end of the pause after the attempt. */
     private boolean isBusy;
@@ -167,50 +157,40 @@ public final class KeyUpdater {
       if (open.isEmpty()) {
         lines.remove(identity, this);
         remember(identity);
-      } else if (!open.getFirst().isRunning) {
+      } else {
         isBusy = true;
-        waiting.add(this);
-        admit();
+        limiter.enter(open.getFirst().key.group(), this::askForTurn);
       }
     }
 
-    void askForTurn() {
-      if (open.isEmpty()) {
-        resume();
-        return;
-      }
-      attempts++;
-      if (!takesTurns) {
+    private void askForTurn(Registration place) {
+      if (open.isEmpty() || !takesTurns) {
         takesTurns = true;
-        scope.execute(() -> begin(() -> {}));
+        scope.execute(() -> begin(place, () -> {}));
         return;
       }
       // Without a turn, the read reports the reason.
       scope.then(
           FutureCombinators.begun(open.getFirst().key::turn),
-          (turn, failure) -> begin(failure == null ? turn : () -> {}));
+          (turn, failure) -> begin(place, failure == null ? turn : () -> {}));
     }
 
-    private void end(Registration turn) {
-      turn.close();
-      attempts--;
-      admit();
-    }
-
-    private void begin(Registration turn) {
+    private void begin(Registration place, Registration turn) {
       List<PendingUpdate<?>> batch = nextBatch();
       if (batch.isEmpty()) {
-        end(turn);
+        turn.close();
+        place.close();
         resume();
         return;
       }
       long beganNanos = scope.nowNanos();
-      attempt = Optional.of(new UpdateAttempt(scope, batch, this::advance));
+      batch.forEach(update -> update.isInAttempt = true);
       scope.then(
-          attempt.get().run(),
+          new UpdateAttempt(scope, batch, place::close).run(),
           (hasLost, never) -> {
-            attempt = Optional.empty();
-            end(turn);
+            turn.close();
+            place.close();
+            batch.forEach(KeyUpdater::leaveAttempt);
             if (hasLost) {
               long limitNanos =
                   Math.min(MAX_PAUSE_NANOS, MAX_PAUSE_ATTEMPTS * (scope.nowNanos() - beganNanos));
@@ -226,13 +206,13 @@ public final class KeyUpdater {
       advance();
     }
 
-    /** The first updates, up to one whose function is still running for an earlier attempt. */
+    /** The first updates whose callers still wait. */
     private List<PendingUpdate<?>> nextBatch() {
       List<PendingUpdate<?>> batch = new ArrayList<>();
       for (PendingUpdate<?> update : open.stream().limit(MAX_COMBINED).toList()) {
         if (update.reply.isDone()) {
           update.fail(new RefusedException("the caller no longer waits for the update"));
-        } else if (update.isRunning || (!batch.isEmpty() && batch.getFirst().mustRunAlone)) {
+        } else if (!batch.isEmpty() && batch.getFirst().mustRunAlone) {
           break;
         } else {
           batch.add(update);

@@ -20,11 +20,11 @@ final class PendingUpdate<V> {
   private final Function<Optional<byte[]>, KeyUpdater.Change<V>> change;
   private final Executor callbacks;
 
-  /** True while the function runs, which may outlast the attempt that has called it. */
-  boolean isRunning;
+  /** True while an attempt has this update. Only that attempt may then end it. */
+  boolean isInAttempt;
 
-  /** True while a write with this update may take effect. */
-  boolean isWriting;
+  /** True once no further attempt may take this update. */
+  boolean isOverdue;
 
   /** True after the store has rejected a combined value, which may be that of another update. */
   boolean mustRunAlone;

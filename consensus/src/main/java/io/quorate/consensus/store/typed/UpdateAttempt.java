@@ -1,7 +1,10 @@
 package io.quorate.consensus.store.typed;
 
+import static java.util.concurrent.TimeUnit.SECONDS;
+
 import io.quorate.consensus.store.typed.PendingUpdate.Step;
 import io.quorate.consensus.store.typed.UpdatedKey.Stored;
+import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.ReplyFuture;
@@ -27,10 +30,15 @@ final class UpdateAttempt {
   /** No further function begins after this time, so that slow ones do not delay the first. */
   private static final long COMPUTING_NANOS = 100_000_000;
 
+  /** A function that takes longer may be waiting for another update. */
+  private static final long SLOW_SECONDS = 1;
+
+  private static final long BLOCKED_SECONDS = 30;
+
   private final Scope scope;
   private final List<PendingUpdate<?>> updates;
   private final UpdatedKey key;
-  private final Runnable whenFunctionReturns;
+  private final Runnable whenSlow;
   private final List<Step<?>> steps = new ArrayList<>();
 
   /** Completes with true if another write came first. Updates without a result stay open. */
@@ -38,13 +46,20 @@ final class UpdateAttempt {
 
   private long readNanos;
   private boolean mayExpire;
-  private boolean isWriting;
 
-  UpdateAttempt(Scope scope, List<PendingUpdate<?>> updates, Runnable whenFunctionReturns) {
+  /** Limits the time of the functions; null until the read has ended. */
+  private EventLoop.Timer limit;
+
+  /**
+   * Creates an attempt. Updates that it leaves open have had no effect.
+   *
+   * @param whenSlow runs if the attempt spends its time in a function, and not in the store
+   */
+  UpdateAttempt(Scope scope, List<PendingUpdate<?>> updates, Runnable whenSlow) {
     this.scope = scope;
     this.updates = updates;
     this.key = updates.getFirst().key;
-    this.whenFunctionReturns = whenFunctionReturns;
+    this.whenSlow = whenSlow;
   }
 
   CompletableFuture<Boolean> run() {
@@ -56,44 +71,43 @@ final class UpdateAttempt {
           } else {
             readNanos = scope.nowNanos();
             mayExpire = found.filter(Stored::mayExpire).isPresent();
-            compute(found.map(Stored::version).orElse(0L), found.map(Stored::value));
+            long version = found.map(Stored::version).orElse(0L);
+            limit = scope.later(SECONDS.toNanos(SLOW_SECONDS), () -> noteSlowFunction(version));
+            compute(version, found.map(Stored::value));
           }
         });
     return ended;
   }
 
-  /** Ends this attempt if it has {@code update}, whose time is up, and has not begun to write. */
-  void withdraw(PendingUpdate<?> update) {
-    if (!isWriting && updates.contains(update)) {
-      ended.complete(false);
-    }
+  private void noteSlowFunction(long version) {
+    whenSlow.run();
+    long leftNanos = SECONDS.toNanos(BLOCKED_SECONDS - SLOW_SECONDS);
+    limit = scope.later(leftNanos, () -> abandonFunction(version));
+  }
+
+  /** Refuses the update whose function is running, and writes the results before it. */
+  private void abandonFunction(long version) {
+    String reason = "the function of the update has blocked for " + BLOCKED_SECONDS + " seconds";
+    updates.get(steps.size()).fail(new RefusedException(reason));
+    askTimeLeft(version);
   }
 
   private <T> void then(Supplier<CompletableFuture<T>> call, BiConsumer<T, Throwable> next) {
-    scope.then(
-        ReplyFuture.direct(FutureCombinators.begun(call)),
-        (result, failure) -> {
-          if (!ended.isDone()) {
-            next.accept(result, failure);
-          }
-        });
+    scope.then(ReplyFuture.direct(FutureCombinators.begun(call)), next);
   }
 
   private void compute(long version, Optional<byte[]> value) {
     if (steps.size() == updates.size()
         || (!steps.isEmpty() && scope.nowNanos() - readNanos > COMPUTING_NANOS)) {
+      limit.cancel();
       askTimeLeft(version);
       return;
     }
     PendingUpdate<?> update = updates.get(steps.size());
-    update.isRunning = true;
     scope.then(
         update.apply(value),
         (step, never) -> {
-          update.isRunning = false;
-          if (ended.isDone()) {
-            whenFunctionReturns.run();
-          } else {
+          if (!update.ended.isDone()) {
             steps.add(step);
             compute(version, step.writes() ? Optional.of(step.change().encoded()) : value);
           }
@@ -130,7 +144,6 @@ final class UpdateAttempt {
   }
 
   private void writeAll(long version, Duration ttl) {
-    isWriting = true;
     List<Step<?>> shared = steps.subList(0, lastWriter(steps));
     List<Step<?>> last = steps.subList(shared.size(), steps.size());
     if (lastWriter(shared) < 0) {
@@ -156,15 +169,34 @@ final class UpdateAttempt {
           written.ifPresent(its -> confirm(last, its));
           ended.complete(written.isEmpty());
         },
-        failure -> {
-          int newest = Math.max(0, lastWriter(shared));
-          for (Step<?> step : shared.subList(0, newest)) {
-            if (step.writes()) {
+        failure -> outdate(shared, version, ttl, () -> fail(updatesOf(last), failure)));
+  }
+
+  /**
+   * Confirms {@code shared} although the write after it has failed, and then runs {@code next}. If
+   * several callers get {@code version}, their value is written again, which outdates that version.
+   */
+  private void outdate(List<Step<?>> shared, long version, Duration ttl, Runnable next) {
+    List<Step<?>> earlier = shared.subList(0, Math.max(0, lastWriter(shared)));
+    if (lastWriter(earlier) < 0) {
+      confirm(shared, version);
+      next.run();
+      return;
+    }
+    byte[] value = shared.get(earlier.size()).change().encoded();
+    then(
+        () -> key.write(version, value, ttl),
+        (written, failure) -> {
+          for (Step<?> step : earlier) {
+            if (failure != null && step.writes()) {
               step.update().fail(new IndeterminateException("the update has no version", failure));
+            } else {
+              step.confirm(version);
             }
           }
-          confirm(shared, version);
-          fail(updatesOf(last), failure);
+          long newest = failure == null ? written.orElse(version) : version;
+          confirm(shared.subList(earlier.size(), shared.size()), newest);
+          next.run();
         });
   }
 
@@ -175,7 +207,6 @@ final class UpdateAttempt {
       Consumer<Optional<Long>> answered,
       Consumer<Throwable> failed) {
     byte[] value = group.get(lastWriter(group)).change().encoded();
-    group.forEach(step -> step.update().isWriting = true);
     then(
         () -> key.write(version, value, ttl),
         (written, failure) -> {
@@ -183,7 +214,6 @@ final class UpdateAttempt {
             failed.accept(failure);
             return;
           }
-          group.forEach(step -> step.update().isWriting = written.isPresent());
           answered.accept(written);
           if (written.isEmpty()) {
             ended.complete(true);
@@ -195,7 +225,6 @@ final class UpdateAttempt {
     boolean isRejected = FailureInspector.cause(failure) instanceof IllegalArgumentException;
     for (PendingUpdate<?> update : failing) {
       if (isRejected && failing.size() > 1) {
-        update.isWriting = false;
         update.mustRunAlone = true;
       } else {
         update.fail(failure);

@@ -18,6 +18,9 @@ public interface UpdatedKey {
   /** Equal for the same key of the same store. */
   Object identity();
 
+  /** Equal for the keys of one Raft group, as far as this process knows. */
+  Object group();
+
   /** Completes once no earlier write of {@code thread} can be overtaken by a new write. */
   CompletableFuture<?> earlierWrites(CallingThread thread);
 
