@@ -15,7 +15,7 @@ import java.util.SortedSet;
  *
  * <p>After the handling limit, a message is delivered again, and the hung call no longer counts
  * against the concurrency. Its result is ignored. A message that hangs twice in one subscription
- * waits there until one of these calls ends.
+ * waits there until one of these calls ends. A call that has settled its message has no limit.
  *
  * <p>The log shows each class of exception once a minute, with its stack trace and group, and up to
  * 100 dead letters a minute. A restart of a broker in memory causes {@code onGap(BROKER_LOST)}.

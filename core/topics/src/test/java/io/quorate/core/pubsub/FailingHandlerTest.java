@@ -407,6 +407,26 @@ class FailingHandlerTest {
   }
 
   @Test
+  void a_handler_that_has_acknowledged_keeps_its_slot_beyond_the_time_limit() {
+    await(bus.create("jobs", DURABLE));
+    List<String> begun = new ArrayList<>();
+    start(
+        GROUP.acknowledgedByHand().withHandlingLimit(Duration.ofMinutes(1)),
+        job -> {
+          job.ack();
+          begun.add(job.message().text());
+          return finish(job, 300_000);
+        });
+
+    List.of("first", "second").forEach(text -> publish("ranker", text));
+    sim.run(Duration.ofMinutes(4));
+    assertThat(begun).containsExactly("first");
+
+    sim.run(Duration.ofMinutes(7));
+    assertThat(done).containsExactly("first", "second");
+  }
+
+  @Test
   void an_only_member_that_always_hangs_makes_no_dead_letter() {
     await(bus.create("jobs", DURABLE));
     start(GROUP.withHandlingLimit(Duration.ofMinutes(1)), _ -> new CompletableFuture<>());
