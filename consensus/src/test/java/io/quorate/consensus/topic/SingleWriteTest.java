@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -154,6 +155,38 @@ class SingleWriteTest {
         .filter(path -> copies(first(), path, number) > 0)
         .findAny()
         .orElseThrow();
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"DURABLE", "DEDUP"})
+  @Tag("slow")
+  void every_replica_replays_its_batch_files_after_all_nodes_have_restarted(TopicKind kind) {
+    start(THREE, 3, kind);
+    TopicOptions brief =
+        TopicOptions.of(TopicKind.DURABLE)
+            .withOverflow(Overflow.DROP_OLDEST)
+            .withRetention(Retention.defaults().withMaxMessages(4));
+    cluster.await(cluster.service(0).create("brief", brief));
+    List<Consumer<SimNode<ReplicatedTopics>>> ends =
+        List.of(SimNode::crash, SimNode::stop, SimNode::kill);
+    for (int round = 0; round < ends.size(); round++) {
+      SimNode<ReplicatedTopics> publisher = cluster.nodes.get(round);
+      for (int i = 0; i < 10; i++) {
+        cluster.await(burst(publisher, "brief"));
+        publish(publisher, 1);
+        if (round > 0 && i == 6) {
+          // An automatic snapshot may be in progress.
+          cluster.simulation.run(Duration.ofSeconds(2));
+          snapshot(cluster.nodes.get(round - 1));
+        }
+      }
+      cluster.simulation.run(Duration.ofMillis(100));
+      assertThat(cluster.nodes).allMatch(node -> copies(node, "/batch-", numbers - 2) == 1);
+
+      cluster.restartAll(ends.get(round));
+
+      cluster.nodes.forEach(node -> assertThat(replay(node)).isEqualTo(published));
+    }
   }
 
   @ParameterizedTest
