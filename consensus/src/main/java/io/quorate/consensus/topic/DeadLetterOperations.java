@@ -161,7 +161,11 @@ final class DeadLetterOperations {
       sequences.computeIfAbsent(each.partition(), _ -> new ArrayList<>()).add(each.sequence());
     }
     sequences.forEach((partition, its) ->
-        adminClient.submit(new BrokerCommand.Dismiss(topic.topic(), partition, its)).join());
+        adminClient
+            .submit(
+                new BrokerCommand.Dismiss(
+                    topic.topic(), DeadLetters.OPERATOR_GROUP, partition, its))
+            .join());
   }
 
   /** Serves 0.4.0 alone, whose replicas keep only one position for each partition. */

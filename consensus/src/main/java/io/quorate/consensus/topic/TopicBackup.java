@@ -30,12 +30,16 @@ import java.util.stream.Stream;
  * of magic "QRT2". Each block is a {@link BrokerCommand}, and the last one is empty. A {@code Seek}
  * gives the positions of a group. "QRT1" had neither these nor the sequences of messages.
  *
+ * <p>"QRT3" adds a {@code Dismiss} before the messages that a group has settled beyond its
+ * position. A backup without such a block stays "QRT2", which 0.4.0 reads.
+ *
  * <p>The positions are older than the stores of the same archive, and the messages are newer. So a
  * group repeats all work whose results the stores lack, and no store names a sequence beyond the
  * end of a topic. A {@link BrokerCore.Hold} keeps the messages in between.
  */
 final class TopicBackup {
-  static final int MAGIC = 0x51525432;
+  static final int MAGIC = 0x51525433;
+  private static final int MAGIC_WITHOUT_DISMISSALS = 0x51525432;
 
   private final TopicAdminClient adminClient;
   private final BlockStream.Writer blocks;
@@ -45,14 +49,26 @@ final class TopicBackup {
   /** The positions to save, by {@link #key}. */
   private final Report earlier;
 
+  private final List<BrokerCommand.Dismiss> dismissals;
+
   private long messages;
 
+  /**
+   * The progress of all groups at one instant.
+   *
+   * @param positions see {@link TopicBackup#positions}
+   * @param dismissals see {@link BrokerCore#dismissals}
+   */
+  record Progress(Report positions, List<BrokerCommand.Dismiss> dismissals) {}
+
   TopicBackup(
-      TopicAdminClient adminClient, OutputStream out, Report earlier, BrokerCore.Hold hold) {
+      TopicAdminClient adminClient, OutputStream out, Progress earlier, BrokerCore.Hold hold) {
     this.adminClient = adminClient;
-    this.blocks = new BlockStream.Writer(out, MAGIC);
     this.hold = hold;
-    this.earlier = earlier;
+    this.earlier = earlier.positions();
+    this.dismissals = earlier.dismissals();
+    this.blocks =
+        new BlockStream.Writer(out, dismissals.isEmpty() ? MAGIC_WITHOUT_DISMISSALS : MAGIC);
   }
 
   /** The present positions of all groups, for a backup that is written later. */
@@ -118,6 +134,11 @@ final class TopicBackup {
     add(new BrokerCommand.Load(topic.topic(), 0, List.copyOf(groups.keySet()), List.of()));
     for (Map.Entry<String, List<Long>> group : groups.entrySet()) {
       add(new BrokerCommand.Seek(topic.topic(), group.getKey(), group.getValue()));
+    }
+    for (BrokerCommand.Dismiss settled : dismissals) {
+      if (settled.topic().equals(topic.topic()) && groups.containsKey(settled.group())) {
+        add(settled);
+      }
     }
     long[] next = new long[topic.partitions().size()];
     return addStored(topic, groups, next)

@@ -32,10 +32,11 @@ record TopicRecovery(TopicAdminClient pages) implements Recoverable {
 
   private Snapshot secure(BrokerCore core) {
     Report positions = TopicBackup.positions(core.topics(TopicPattern.of("**")));
+    TopicBackup.Progress progress = new TopicBackup.Progress(positions, core.dismissals());
     long budgetBytes = MemoryBudget.of(pages.environment()).limitBytes() / PARTS_OF_BUDGET;
     BrokerCore.Hold hold = core.hold(Math.min(MAX_HELD_BYTES, budgetBytes));
     return Snapshot.of(
-        Report.EMPTY, out -> new TopicBackup(pages, out, positions, hold).write(), hold::close);
+        Report.EMPTY, out -> new TopicBackup(pages, out, progress, hold).write(), hold::close);
   }
 
   @Override

@@ -7,6 +7,7 @@ import io.quorate.core.codec.block.BlockStream;
 import io.quorate.core.future.AsyncStepLoops;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicStatus;
@@ -48,12 +49,18 @@ final class TopicRestore {
   /** For each topic, the number after those of the delayed messages from before this restore. */
   private final SortedMap<String, Long> delayedEnds = new TreeMap<>();
 
+  /** Topics that are known to have no size limit at which they drop unsettled messages. */
+  private final SortedSet<String> lossless = new TreeSet<>();
+
+  private final DismissalRestore dismissals;
+
   private long messages;
   private Comparison comparison = Comparison.NONE;
 
   TopicRestore(TopicAdminClient adminClient, List<String> only) {
     this.adminClient = adminClient;
     this.only = only;
+    this.dismissals = new DismissalRestore(adminClient);
   }
 
   /** Completes with the number of messages. */
@@ -61,6 +68,7 @@ final class TopicRestore {
     CompletableFuture<Void> loaded = FutureCombinators.begun(() -> forEach(in, this::restore));
     return FutureCombinators.endingOnFailure(loaded, this::narrow)
         .thenCompose(done -> narrow())
+        .thenRun(dismissals::requireApplied)
         .thenApply(done -> messages);
   }
 
@@ -104,8 +112,44 @@ final class TopicRestore {
       return rewind(saved);
     } else if (command instanceof BrokerCommand.Schedule saved) {
       return schedule(saved);
+    } else if (command instanceof BrokerCommand.Dismiss saved) {
+      dismissals.add(saved);
+      return CompletableFuture.allOf();
+    } else if (command instanceof BrokerCommand.Load saved) {
+      return preventDrops(saved)
+          .thenCompose(done -> load(saved))
+          .thenCompose(done -> dismissals.applyTo(saved));
     }
-    return command instanceof BrokerCommand.Load load ? load(load) : adminClient.load(command);
+    return adminClient.load(command);
+  }
+
+  /** A topic that drops its oldest messages never refuses a load, so it is widened beforehand. */
+  private CompletableFuture<Void> preventDrops(BrokerCommand.Load load) {
+    if (load.messages().isEmpty() || lossless.contains(load.topic())) {
+      return CompletableFuture.allOf();
+    }
+    return adminClient
+        .status(load.topic())
+        .thenCompose(topics -> adminClient.each(topics, topic -> preventDrops(load, topic)));
+  }
+
+  private CompletableFuture<Void> preventDrops(BrokerCommand.Load load, TopicStatus topic) {
+    Retention limits = topic.options().retention();
+    if (topic.options().overflow() != Overflow.DROP_OLDEST || limits.compacted()) {
+      lossless.add(topic.topic());
+      return CompletableFuture.allOf();
+    }
+    TopicStatus.Stored stored =
+        topic.partitions().get(load.partition() % topic.partitions().size());
+    long bytes = load.messages().stream().mapToLong(Message::sizeBytes).sum();
+    boolean fits =
+        stored.messages() + load.messages().size() <= limits.maxMessages()
+            && stored.bytes() + bytes <= limits.maxBytes();
+    if (fits || load.settledBy().containsAll(topic.groups().keySet())) {
+      return CompletableFuture.allOf();
+    }
+    lossless.add(topic.topic());
+    return widen(topic);
   }
 
   /** Leaves out the messages that still wait, so that a repeated restore does not double them. */
@@ -225,6 +269,8 @@ final class TopicRestore {
       return schedule.topic();
     } else if (command instanceof BrokerCommand.Seek seek) {
       return seek.topic();
+    } else if (command instanceof BrokerCommand.Dismiss dismiss) {
+      return dismiss.topic();
     }
     throw new MalformedException("a backup of topics with a " + command.getClass().getSimpleName());
   }

@@ -46,12 +46,22 @@ final class Simulated extends SimCluster<Simulated.Service> {
 
   /** Starts the nodes, each of which passes its cluster to {@code more}. */
   Simulated(long seed, int size, Consumer<Cluster> more) {
+    this(seed, size, environment -> {}, more);
+  }
+
+  /** As above. Each node first passes its environment to {@code prepare}. */
+  Simulated(long seed, int size, Consumer<Environment> prepare, Consumer<Cluster> more) {
     super(Simulation.seeded(seed), LIMIT);
     List<NodeId> ids = numbered(1, size);
     String initialMembers =
         ids.stream().map(id -> id + "=" + id + ":1").collect(Collectors.joining(","));
     ClusterOptions options = ClusterOptions.of("n1", initialMembers);
-    startAll(ids, environment -> maintenance ? null : boot(environment, options, more));
+    startAll(
+        ids,
+        environment -> {
+          prepare.accept(environment);
+          return maintenance ? null : boot(environment, options, more);
+        });
     simulation.run(Duration.ofMillis(1));
     await(on(1).cluster().ready());
     RingOptions ring = RingOptions.defaults().withReplicas(3);

@@ -301,7 +301,8 @@ class BrokerReplayTest {
                 .onto(some.message()));
       }
       if (random.nextInt(16) == 0) {
-        return new BrokerCommand.Dismiss(some.topic(), some.partition(), List.of(some.sequence()));
+        return new BrokerCommand.Dismiss(
+            some.topic(), DeadLetters.OPERATOR_GROUP, some.partition(), List.of(some.sequence()));
       }
       SubscriberNote note =
           List.of(

@@ -47,7 +47,8 @@ import java.util.function.Function;
  * 26 ReadAhead   text session | varint subscription | varint bytes; unknown up to 0f55ed9e
  * 27 Upgrade     varint level; unknown to 0.3.0, as is 28
  * 28 Requeue     Message
- * 29 Dismiss     text topic | varint partition | varint sequences | varint*; unknown to 0.4.0
+ * 29 Dismiss     text topic | text group | varint partition | varint sequences | varint*;
+ *                unknown to 0.4.0
  * </pre>
  *
  * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to 22 to those
@@ -144,8 +145,8 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
           Fields.write(out.int8(17).text(topic), options);
       case BrokerCommand.Upgrade(int level) -> out.int8(27).varint(level);
       case BrokerCommand.Requeue(Message letter) -> messages.write(out.int8(28), letter);
-      case BrokerCommand.Dismiss(String topic, int partition, List<Long> sequences) ->
-          writeSequences(out.int8(29).text(topic).varint(partition), sequences);
+      case BrokerCommand.Dismiss(String topic, String group, int partition, var sequences) ->
+          writeSequences(out.int8(29).text(topic).text(group).varint(partition), sequences);
       case BrokerCommand.Trim(String topic) -> out.int8(20).text(topic);
       case BrokerCommand.ReadAhead(String session, long subscription, int bytes) ->
           out.int8(26).text(session).varint(subscription).varint(bytes);
@@ -253,7 +254,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       case 28 -> new BrokerCommand.Requeue(messages.read(in));
       case 29 ->
           new BrokerCommand.Dismiss(
-              Fields.name(in), Fields.number(in), list(in, ByteReader::varint));
+              Fields.name(in), Fields.name(in), Fields.number(in), list(in, ByteReader::varint));
       default -> throw in.malformed("no broker command " + kind);
     };
   }

@@ -102,6 +102,10 @@ public final class BrokerMachine {
     return new TopicRepairHandler(turn).waitingLetters(topic, partition, from, maxBytes);
   }
 
+  public List<BrokerCommand.Dismiss> dismissals() {
+    return new TopicRepairHandler(turn).dismissals();
+  }
+
   public List<String> unreadTopics() {
     return turn.topics.values().stream()
         .filter(BrokerTopic::isUnread)

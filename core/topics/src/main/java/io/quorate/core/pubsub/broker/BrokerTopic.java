@@ -98,7 +98,7 @@ final class BrokerTopic {
       return !keepsUnsettled() || isOldestSettled(log, index);
     }
 
-    private boolean exceedsLimits() {
+    boolean exceedsLimits() {
       Retention limits = options.retention();
       return log.count() > limits.maxMessages() || log.bytes() > limits.maxBytes();
     }

@@ -13,6 +13,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.LongStream;
 
 /**
  * The progress of one group in one partition. Every message below {@link #next} is settled, or
@@ -358,6 +359,16 @@ final class Cursor extends Timed {
 
   boolean isSettled(long sequence) {
     return sequence < next && unsettled().get(sequence) == null;
+  }
+
+  /** The stored messages beyond the {@link #floor} that are certainly settled, in order. */
+  List<Long> settledAboveFloor() {
+    long backlogsFrom = backlogs.floor(next);
+    return LongStream.range(Math.max(floor(), log.start()), next)
+        .filter(sequence -> log.has(sequence) && isSettled(sequence))
+        .filter(sequence -> sequence < backlogsFrom || !backlogs.has(log.get(sequence).key()))
+        .boxed()
+        .toList();
   }
 
   /** Continues at {@code sequence}, and forgets all open deliveries. */

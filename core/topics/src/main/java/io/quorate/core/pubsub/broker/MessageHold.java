@@ -42,7 +42,12 @@ final class MessageHold implements BrokerCore.Hold {
     for (BrokerTopic topic : turn.topics.values()) {
       for (int i = 0; isLossless(topic) && i < topic.partitions.size(); i++) {
         PartitionLog log = topic.partitions.get(i).log;
-        partitions.put(log, new Held(topic, log, firstUnsettled(topic, i)));
+        Held held = new Held(topic, log, firstUnsettled(topic, i));
+        if (turn.hasRetryLevel && topic.partitions.get(i).exceedsLimits()) {
+          // A restore marks the settled ones among these messages, so it has room for them too.
+          held.countedTo = log.end();
+        }
+        partitions.put(log, held);
       }
     }
   }
@@ -88,7 +93,7 @@ final class MessageHold implements BrokerCore.Hold {
     /** The first sequence to keep, or {@link #NOTHING}. */
     long keptFrom;
 
-    /** The messages from {@link #unsettled} up to this sequence are in the next two sums. */
+    /** The messages before this sequence are in the next two sums, or need not be counted. */
     long countedTo;
 
     long unsettledMessages;

@@ -2,6 +2,7 @@ package io.quorate.core.pubsub.broker;
 
 import io.quorate.core.pubsub.DeadLetters;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.broker.protocol.BrokerCommand;
@@ -71,12 +72,38 @@ final class TopicRepairHandler {
     return page;
   }
 
+  List<BrokerCommand.Dismiss> dismissals() {
+    List<BrokerCommand.Dismiss> all = new ArrayList<>();
+    for (BrokerTopic topic : turn.topics.values()) {
+      for (BrokerConsumerGroup group : topic.groups.values()) {
+        for (Cursor cursor : group.cursors) {
+          List<Long> settled = mustNotRepeat(cursor) ? cursor.settledAboveFloor() : List.of();
+          if (!settled.isEmpty()) {
+            all.add(
+                new BrokerCommand.Dismiss(
+                    topic.name, group.publicName(), cursor.partition, settled));
+          }
+        }
+      }
+    }
+    return all;
+  }
+
+  private boolean mustNotRepeat(Cursor cursor) {
+    return turn.hasRetryLevel
+        && cursor.group.isNamed()
+        && !ReadOnlySubscriberRules.isBorrowed(cursor)
+        && (cursor.group.publicName().equals(DeadLetters.OPERATOR_GROUP)
+            || (cursor.topic.options.overflow() == Overflow.DROP_OLDEST
+                && cursor.topic.partitions.get(cursor.partition).exceedsLimits()));
+  }
+
   Outcome dismiss(BrokerCommand.Dismiss dismiss) {
     BrokerTopic topic = turn.topics.get(dismiss.topic());
     if (topic == null || dismiss.partition() >= topic.partitions.size()) {
       return noTopic(dismiss.topic());
     }
-    Cursor cursor = group(topic, DeadLetters.OPERATOR_GROUP).cursors.get(dismiss.partition());
+    Cursor cursor = group(topic, dismiss.group()).cursors.get(dismiss.partition());
     dismiss.sequences().forEach(cursor::dismiss);
     return Outcome.DONE;
   }

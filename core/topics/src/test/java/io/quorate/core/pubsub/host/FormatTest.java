@@ -106,7 +106,7 @@ class FormatTest {
             "s", List.of(new Settlement(3, 4, 1, Verdict.NACK, 1_000, "why"))));
     all.put("restrict", new BrokerCommand.Restrict("s", 3, true));
     all.put("tick", new BrokerCommand.Tick());
-    all.put("dismiss", new BrokerCommand.Dismiss("t", 1, List.of(3L, 300L)));
+    all.put("dismiss", new BrokerCommand.Dismiss("t", "g", 1, List.of(3L, 300L)));
     all.put("upgrade", new BrokerCommand.Upgrade(7));
     all.put(
         "requeue",
@@ -151,7 +151,7 @@ class FormatTest {
                 Map.entry("settle", "010f01730103040101e80703776879"),
                 Map.entry("subscribe", "010a01730303612e2a01670501017407010001028002"),
                 Map.entry("tick", "010d"),
-                Map.entry("dismiss", "011d0174010203ac02"),
+                Map.entry("dismiss", "011d01740167010203ac02"),
                 Map.entry("upgrade", "011b07"),
                 Map.entry("requeue", "011c0006" + letterHeaders() + "0000"),
                 Map.entry("unsubscribe", "010b017303")));

@@ -421,15 +421,17 @@ public sealed interface BrokerCommand {
   }
 
   /**
-   * Marks letters of one partition of a dead-letter topic as resent or discarded. Only after {@link
-   * Upgrade#RETRY_LEVEL}.
+   * Settles messages of one partition for a group, without a delivery: letters that an operator has
+   * resent or discarded, or restored messages. Only after {@link Upgrade#RETRY_LEVEL}.
    *
    * @hidden
    * @since 0.5.0
    */
-  record Dismiss(String topic, int partition, List<Long> sequences) implements BrokerCommand {
+  record Dismiss(String topic, String group, int partition, List<Long> sequences)
+      implements BrokerCommand {
     public Dismiss {
       TopicPattern.requireTopic(topic);
+      Text.requireName("group", group);
       sequences = List.copyOf(sequences);
       if (partition < 0) {
         throw new IllegalArgumentException("partition must not be negative, was " + partition);

@@ -122,6 +122,15 @@ public final class BrokerCore {
     return machine.waitingLetters(topic, partition, from, maxBytes);
   }
 
+  /**
+   * The messages beyond a group's position that a restore must mark as settled: letters that an
+   * operator has resent or discarded, and messages for which a partition exceeds its limits instead
+   * of dropping its oldest one. Empty before {@link BrokerCommand.Upgrade#RETRY_LEVEL}.
+   */
+  public List<BrokerCommand.Dismiss> dismissals() {
+    return machine.dismissals();
+  }
+
   /** The topics that refuse new messages once they are full, because they have no subscriber. */
   public List<String> unreadTopics() {
     return machine.unreadTopics();
