@@ -623,9 +623,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    *
    * <p>An answer is judged once it is older than the delay of 99 % of both versions' outcomes, by
    * count and by value. If one version has a smaller share of answers with outcomes, the missing
-   * outcomes count in favour of the version on trial, for twenty such delays. That time is at least
-   * an hour, unless over a tenth of both versions' answers have no outcome. A probation does not
-   * end while the outcomes that have arrived are clearly lower.
+   * outcomes count in favour of the version on trial, for an hour or twenty such delays. Neither a
+   * step nor a probation ends while the outcomes that have arrived are clearly lower.
    *
    * <p>A replica stores its sums in the cluster every five seconds, and when it closes. It keeps
    * them in memory while the members have no majority, and waits 8 s for one when it closes.

@@ -95,11 +95,11 @@ class OutcomesTest {
     }
   }
 
-  /** Calls a random node 20 times a second. */
+  /** Calls a random node ten times a second. */
   private static void visit(
       Replicas all, List<String> nodes, Consumer<ModelRegistry.Answer<String>> then) {
     all.sim.every(
-        Duration.ofMillis(50),
+        Duration.ofMillis(100),
         () ->
             all.on(any(all, nodes))
                 .answer(MODEL, "user " + all.random.nextInt(100_000), 1, Deadline.none())
@@ -115,9 +115,9 @@ class OutcomesTest {
 
   /** The default probation outlasts both delays, but ends before the verdict on the longer one. */
   @ParameterizedTest
-  @CsvSource({"5, 0.25, 600", "570, 0.6, 1200", "60, 0.25, 3000"})
+  @CsvSource({"5, 0.25, 7200, false", "570, 0.6, 1200, true"})
   void a_version_with_lower_optional_ratings_does_not_pass_its_probation(
-      int delaySeconds, double ratedShare, int limitSeconds) {
+      int delaySeconds, double ratedShare, int limitSeconds, boolean getsAllUsers) {
     try (Replicas all = Replicas.of("a")) {
       all.release("one");
       all.publish("two");
@@ -132,17 +132,22 @@ class OutcomesTest {
           });
       ReleaseOptions plan =
           ReleaseOptions.defaults().withSteps(50).withStepTime(Duration.ofSeconds(60));
-      all.await(all.first().release(MODEL, "two", plan));
-      for (int second = 0; second < limitSeconds && isMain(all, "two"); second += 10) {
+      var release = all.first().release(MODEL, "two", plan);
+      for (int second = 0;
+          second < limitSeconds && (!release.isDone() || isMain(all, "two"));
+          second += 10) {
         all.run(10);
       }
 
+      assertThat(release).isDone();
+      assertThat(release.isCompletedExceptionally()).isEqualTo(!getsAllUsers);
       assertThat(all.status("a").main()).contains("one");
     }
   }
 
-  @Test
-  void a_better_version_passes_its_probation_once_its_late_clicks_have_arrived() {
+  @ParameterizedTest
+  @ValueSource(doubles = {1, 0.8})
+  void a_better_version_passes_once_its_late_clicks_have_arrived(double reportedShare) {
     try (Replicas all = Replicas.of("a")) {
       all.release("one");
       all.publish("two");
@@ -152,15 +157,21 @@ class OutcomesTest {
           answer -> {
             boolean isNew = answer.version().equals("two");
             boolean clicks = all.random.nextDouble() < (isNew ? 0.55 : 0.5);
-            reportAfter(all, "a", !clicks ? 0 : isNew ? 700 : 10, answer, clicks ? 1 : 0);
+            if (all.random.nextDouble() < reportedShare) {
+              reportAfter(all, "a", !clicks ? 0 : isNew ? 700 : 10, answer, clicks ? 1 : 0);
+            }
           });
       ReleaseOptions plan =
           ReleaseOptions.defaults().withSteps(50).withStepTime(Duration.ofSeconds(60));
-      all.await(all.first().release(MODEL, "two", plan));
+      var release = all.first().release(MODEL, "two", plan);
       all.run(620);
       assertThat(all.await(all.first().results(MODEL)).outcomes())
           .allMatch(ModelResults.Outcomes::isRunning);
-      all.run(800);
+      for (int minute = 0; minute < 120 && !release.isDone(); minute++) {
+        all.run(60);
+      }
+      assertThat(release).isCompleted();
+      all.run(1_500);
 
       assertThat(all.status("a").main()).contains("two");
       assertThat(all.await(all.first().results(MODEL)).outcomes())

@@ -33,7 +33,7 @@ public final class ReleaseCore {
 
   private Optional<String> outcomeObjection = Optional.empty();
 
-  /** Extends the probation, since its end would also end the wait for late outcomes. */
+  /** Extends the step or the probation, until late outcomes confirm or refute it. */
   private Optional<String> provisionalObjection = Optional.empty();
 
   /** The latest failure of a call, as a suffix for a reason; empty before the first. */
@@ -193,17 +193,17 @@ public final class ReleaseCore {
             "replica " + lease.node + " reports outcomes as 0.4.0 does; upgrade it");
       }
     }
-    return progress;
+    return provisionalObjection
+        .<TrialDecision>map(
+            reason -> new TrialDecision.Wait("waiting for late outcomes; so far " + reason))
+        .orElse(progress);
   }
 
   private TrialDecision onProbation(Probation probation, ReplicaLeaseTable leases) {
     TrialTally own = total.since(beforePhase);
     if (leases.isComplete()
         && hasServed(probation.options(), own, leases.nowNanos() - phaseNanos)) {
-      return provisionalObjection.isPresent()
-          ? new TrialDecision.Wait(
-              "waiting for late outcomes; so far " + provisionalObjection.get())
-          : onceJudged(new TrialDecision.Pass(), leases);
+      return onceJudged(new TrialDecision.Pass(), leases);
     }
     int needed = probation.options().probationCalls();
     String progress =

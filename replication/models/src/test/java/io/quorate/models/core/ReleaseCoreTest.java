@@ -146,11 +146,13 @@ class ReleaseCoreTest {
   }
 
   @Test
-  void a_step_does_not_wait_for_late_outcomes() {
+  void a_step_waits_only_while_late_outcomes_may_excuse_a_loss() {
     all(1, _ -> pairs(100_000, 0, 0));
     run(CANARY, 1);
     Objects.requireNonNull(core).judge(clicks(0, 10), 20);
+    assertThat(run(CANARY, 10).toString()).contains("Wait", "waiting for late outcomes");
 
+    core.judge(clicks(32, 15), 30);
     assertThat(run(CANARY, 10)).isEqualTo(new TrialDecision.Advance());
   }
 
