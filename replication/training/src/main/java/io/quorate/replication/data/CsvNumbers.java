@@ -1,5 +1,6 @@
 package io.quorate.replication.data;
 
+import java.util.Arrays;
 import java.util.List;
 import java.util.OptionalDouble;
 import java.util.regex.Matcher;
@@ -42,6 +43,9 @@ final class CsvNumbers {
   /** The decimal marks that occur in any column. An id such as {@code 12.345.678} has none. */
   private final int fileMarks;
 
+  /** The decimal marks that follow from the thousands of any column, as in {@code 3.645.000}. */
+  private final int impliedMarks;
+
   /** Whether a column has a whole number from 10 to 999; known only if it shows no mark. */
   private final boolean[] hasWholeNumbers;
 
@@ -67,6 +71,7 @@ final class CsvNumbers {
       isFirst = false;
     }
     fileMarks = all;
+    impliedMarks = Arrays.stream(columnMarks).reduce(0, (one, other) -> one | other);
   }
 
   /** Returns 0 unless {@code text} is a number that shows its notation. */
@@ -119,7 +124,14 @@ final class CsvNumbers {
   }
 
   private int marks(int column) {
-    return ownMarks(column) == 0 ? fileMarks : ownMarks(column);
+    if (ownMarks(column) != 0) {
+      return ownMarks(column);
+    }
+    return fileMarks == 0 && hasWholeNumbers(column) ? impliedMarks : fileMarks;
+  }
+
+  private boolean hasWholeNumbers(int column) {
+    return column < hasWholeNumbers.length && hasWholeNumbers[column];
   }
 
   /** Returns whether {@code 1.234} has three decimals in {@code column}. */
@@ -160,8 +172,7 @@ final class CsvNumbers {
       return false;
     }
     // Between commas, another column's "1,2" may well be a list.
-    boolean usesOthers =
-        (comma || separator != ',') && column < hasWholeNumbers.length && hasWholeNumbers[column];
+    boolean usesOthers = (comma || separator != ',') && hasWholeNumbers(column);
     int evidence = usesOthers ? marks(column) : ownMarks(column);
     if (evidence == (comma ? POINT : COMMA)) {
       return true;
