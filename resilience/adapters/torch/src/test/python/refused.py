@@ -34,6 +34,15 @@ class Counting(nn.Module):
         return x * self.calls
 
 
+class Caching(nn.Module):
+    table: Tensor | None = None
+
+    def forward(self, x: Tensor) -> Tensor:
+        if self.table is None or self.table.shape != x.shape:
+            self.table = torch.arange(x.shape[1]).float().expand(x.shape)
+        return x + self.table
+
+
 def check(predict: Callable[..., Any] | None, network: nn.Module | None = None, **options: Any) -> None:
     """Makes the checks of an export, and compiles nothing."""
     ServingExport(network or nn.Identity(), Serving(example=X, independent_rows=True, predict=predict, **options))
@@ -71,6 +80,8 @@ def cases(folder: Path) -> dict[str, Callable[[], None]]:
 
     return {
         "kept_frozen_weight": lambda: check(lambda net, x: x @ kept.T, layer),
+        "caching": lambda: check(None, Caching()),
+        "unused_draw": lambda: check(lambda _, x: x if random.random() >= 0 else -x),
         "kept_weight": lambda: train(layer, lambda net, x: (net(x).sum() + kept.square().sum(), 1)),
         "kept_served_weight": lambda: ServingExport(
             layer, Serving(example=X, independent_rows=True, predict=lambda _, x: x @ kept.T), ["weight"]

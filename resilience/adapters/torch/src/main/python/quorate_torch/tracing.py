@@ -93,8 +93,7 @@ def trace(
     with sdpa_kernel(without_cudnn) if batch.sequences and batch.smallest.length == 1 else contextlib.nullcontext():
         first = _trace_once(function, weights, batch, size)
         constants.require_no_weight(first.graph, trained)
-        with constants.refusing_other_generators():
-            second = _trace_once(function, weights, batch, size)
+        second = _trace_once(function, weights, batch, size)
     constants.require_equal(first.graph, second.graph)
     return first
 

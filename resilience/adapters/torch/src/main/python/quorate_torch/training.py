@@ -12,7 +12,7 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from . import compiler, graphs, package
+from . import compiler, constants, graphs, package
 from .batch import Batch, Size, checked
 from .errors import ExportError
 from .guards import Guarded
@@ -156,7 +156,8 @@ class _GradientExport:
     def write(self, path: Path, origin: package.Entries, *, exact: bool) -> None:
         batch, weights = self.batch, self.weights
         changing = {name: weight for name, weight in self.network.weights().items() if name in self.state}
-        traced = trace(self._step, weights, batch, batch.largest, changing)
+        with constants.refusing_other_generators():
+            traced = trace(self._step, weights, batch, batch.largest, changing)
         program = Guarded(traced, self.names, by_row=False)
         compiler.require_valid_example(program, weights, batch.of(self.few))
         # With fallback_random, dropout draws the numbers that eager PyTorch draws.

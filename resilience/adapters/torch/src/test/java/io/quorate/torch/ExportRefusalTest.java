@@ -28,11 +28,13 @@ class ExportRefusalTest {
           recurrent       | accepted
           padding_row     | accepted
           valid_class     | accepted
+          caching         | accepted
+          unused_draw     | accepted
           kept_frozen_weight | accepted
           kept_weight     | keeps its own reference to weight
           kept_served_weight | keeps its own reference to weight
           checkpointed    | activation checkpointing cannot be exported
-          mixup           | draws random numbers with Python or numpy
+          mixup           | draw random numbers with torch
           rarely_skipped  | draws random numbers with Python or numpy
           own_generator   | a value of Python changes from call to call
           annealed        | a value of Python changes from call to call
