@@ -39,6 +39,11 @@ final class ArchiveCheckpointIndex {
   /** Not a possible name of a job. */
   private static final String UNREADABLE = " ";
 
+  /** Finds the pins of archived checkpoints, which may take requests. */
+  interface PinLookup {
+    boolean isPinned(CheckpointId id) throws IOException;
+  }
+
   private final CheckpointArchive archive;
   private final ArchiveShardTransfer transfers;
   private final ArchivePinTable pins;
@@ -247,10 +252,11 @@ final class ArchiveCheckpointIndex {
    * continues deletions that have failed before. A checkpoint that cannot be read or deleted does
    * not keep others.
    *
-   * @param isPinned selects older checkpoints that stay, besides those with a pin in the archive
+   * @param isPinned selects older checkpoints that stay, besides those that {@code lookup} finds
    * @throws IOException the first failure
    */
-  void deleteOld(CheckpointInfo uploaded, Predicate<CheckpointId> isPinned) throws IOException {
+  void deleteOld(CheckpointInfo uploaded, Predicate<CheckpointId> isPinned, PinLookup lookup)
+      throws IOException {
     String job = Retention.jobOf(uploaded);
     List<CheckpointId> ids = newestFirst();
     List<IOException> failures = new ArrayList<>();
@@ -260,7 +266,7 @@ final class ArchiveCheckpointIndex {
     deletions.keySet().removeIf(old -> isPinned.test(old) && ids.contains(old));
     CheckpointId id = uploaded.id();
     CheckpointId newest = own.isEmpty() ? id : own.get(0);
-    if (deletions.containsKey(id) && !pins.isPinned(id)) {
+    if (deletions.containsKey(id) && !lookup.isPinned(id)) {
       log.warn(
           "deleting a checkpoint right after its upload because the archive has newer ones; check"
               + " whether another node saves the same job id={} newest={}",
@@ -275,14 +281,15 @@ final class ArchiveCheckpointIndex {
           id,
           newest);
     }
-    continueDeletions(ids, failures);
+    continueDeletions(ids, lookup, failures);
   }
 
   /**
    * Frees space in a full archive: deletes the oldest checkpoint of {@code job}, and all beyond
    * {@code keepLast}. The newest intact checkpoint, newer ones and pinned ones stay.
    */
-  void deleteOldest(String job, Predicate<CheckpointId> isPinned) throws IOException {
+  void deleteOldest(String job, Predicate<CheckpointId> isPinned, PinLookup lookup)
+      throws IOException {
     List<IOException> failures = new ArrayList<>();
     List<CheckpointId> ids = newestFirst();
     List<CheckpointId> own = select(job, ids, failures);
@@ -293,14 +300,14 @@ final class ArchiveCheckpointIndex {
     deletions.keySet().removeAll(own);
     boolean isFirst = true;
     for (int i = own.size() - 1; i > newestIntact; i--) {
-      if (!isPinned.test(own.get(i)) && (isFirst || i >= keepLast) && !pins.isPinned(own.get(i))) {
+      if ((isFirst || i >= keepLast) && !lookup.isPinned(own.get(i))) {
         log.warn("deleting an old checkpoint because the archive is full id={}", own.get(i));
         deletions.put(own.get(i), 0);
         isFirst = false;
       }
     }
     deletions.keySet().removeIf(isPinned);
-    continueDeletions(ids, failures);
+    continueDeletions(ids, lookup, failures);
   }
 
   /** Reads every byte of a checkpoint, unless it is known to be intact. */
@@ -389,8 +396,8 @@ final class ArchiveCheckpointIndex {
   }
 
   /** Runs the pending deletions, and then throws the first of all {@code failures}. */
-  private void continueDeletions(List<CheckpointId> ids, List<IOException> failures)
-      throws IOException {
+  private void continueDeletions(
+      List<CheckpointId> ids, PinLookup lookup, List<IOException> failures) throws IOException {
     Set<CheckpointId> listed = new TreeSet<>(ids);
     List<CheckpointId> leastTriedFirst = new ArrayList<>(deletions.keySet());
     leastTriedFirst.sort(Comparator.comparing(deletions::get));
@@ -399,7 +406,7 @@ final class ArchiveCheckpointIndex {
       boolean isRepeated = deletions.merge(id, 1, Integer::sum) > 1;
       try {
         // Without its manifest, a checkpoint is gone, whatever a half-done deletion has left.
-        if (!listed.contains(id) || !pins.isPinned(id)) {
+        if (!listed.contains(id) || !lookup.isPinned(id)) {
           archive.delete(id);
           deletions.remove(id);
         } else if (isRepeated && ++rereadPins == MAX_REREAD_PINS) {

@@ -2,6 +2,7 @@ package io.quorate.replication.checkpoint;
 
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
@@ -10,9 +11,9 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * Copies the changes of this node's pins to an {@link ArchivePinTable}. {@link #changed} and {@link
- * #isIdle} are thread-safe, and {@link #isPinned} and {@link #pinnedBy} are as thread-safe as the
- * archive. The other methods belong to one thread at a time.
+ * Copies the changes of this node's pins to an {@link ArchivePinTable}. {@link #resume} and {@link
+ * #copySome} belong to one thread at a time. {@link #isPinned} and {@link #pinnedBy} are as
+ * thread-safe as the archive, and the other methods are thread-safe.
  */
 final class ArchivePinUploader {
   /** The checkpoints of one turn. Uploads of checkpoints wait meanwhile. */
@@ -23,10 +24,29 @@ final class ArchivePinUploader {
   private final CheckpointFiles files;
 
   /**
-   * The checkpoints whose pin may differ in the archive, with the holders whose pins were removed.
-   * Each change stores a new array, whose identity shows whether a copy is still current.
+   * The holders whose pins in the archive must become as they are on this node.
+   *
+   * @param isForAll true if that applies to every holder
    */
-  private final NavigableMap<CheckpointId, String[]> changes = new ConcurrentSkipListMap<>();
+  private record Change(Set<String> holders, boolean isForAll) {
+    static final Change NONE = new Change(Set.of(), false);
+
+    Change with(Set<String> more, boolean isNowForAll) {
+      Set<String> all = new TreeSet<>(holders);
+      all.addAll(more);
+      return new Change(Collections.unmodifiableSet(all), isForAll || isNowForAll);
+    }
+
+    boolean covers(String holder) {
+      return isForAll || holders.contains(holder);
+    }
+  }
+
+  /**
+   * The checkpoints whose pins may differ in the archive. Each change stores a new value, whose
+   * identity shows whether a copy is still current.
+   */
+  private final NavigableMap<CheckpointId, Change> changes = new ConcurrentSkipListMap<>();
 
   ArchivePinUploader(ArchiveCheckpointIndex archived, CheckpointFiles files) {
     this.archived = archived;
@@ -34,29 +54,40 @@ final class ArchivePinUploader {
     this.files = files;
   }
 
+  /** Records durably that the pin of {@code holder} was set or removed. Blocks. */
+  synchronized void changed(CheckpointId id, String holder) {
+    files.pinChanges().add(id, Optional.of(holder));
+    remember(id, Set.of(holder), false);
+  }
+
+  /** Records durably that the pins of all holders were removed. Blocks. */
+  synchronized void cleared(CheckpointId id) {
+    files.pinChanges().add(id, Optional.empty());
+    remember(id, Set.of(), true);
+  }
+
   /**
-   * Records that the archive may lack a change. Blocks for a removal.
-   *
-   * @param removed the holder whose pin has ended; an empty text stands for any holder
+   * Copies a pin of unknown age, unless the archive has recorded its removal. This node may have
+   * missed that removal.
    */
-  synchronized void changed(CheckpointId id, Optional<String> removed) {
-    removed.ifPresent(holder -> files.pinRemovals().add(id, holder));
-    remember(id, removed);
+  void found(CheckpointId id) {
+    remember(id, Set.of(), false);
   }
 
-  /** Continues the removals of earlier processes. */
+  /** Continues the changes of earlier processes. */
   synchronized void resume() {
-    files.pinRemovals().all().forEach((id, holder) -> remember(id, Optional.of(holder)));
+    files
+        .pinChanges()
+        .forEach(
+            (id, holder) -> remember(id, holder.map(Set::of).orElse(Set.of()), holder.isEmpty()));
   }
 
-  private void remember(CheckpointId id, Optional<String> removed) {
-    changes.compute(
-        id,
-        (_, earlier) -> {
-          Set<String> holders = new TreeSet<>(earlier == null ? List.of() : List.of(earlier));
-          removed.ifPresent(holders::add);
-          return holders.toArray(new String[holders.size()]);
-        });
+  private synchronized void remember(CheckpointId id, Set<String> holders, boolean isForAll) {
+    changes.put(id, changeOf(id).with(holders, isForAll));
+  }
+
+  private Change changeOf(CheckpointId id) {
+    return changes.getOrDefault(id, Change.NONE);
   }
 
   boolean isIdle() {
@@ -75,7 +106,7 @@ final class ArchivePinUploader {
       try {
         if (!listed.contains(id)) {
           // The upload of a pinned checkpoint records its pin again.
-          forget(id, changes.get(id));
+          forget(id, changeOf(id));
         } else if (left-- > 0) {
           copy(id);
         }
@@ -87,45 +118,45 @@ final class ArchivePinUploader {
   }
 
   private void copy(CheckpointId id) throws IOException {
-    String[] removed = changes.get(id);
-    if (removed == null) {
-      return;
-    }
+    Change change = changeOf(id);
     Optional<String> holder = files.pinOf(id);
-    for (String former : removed) {
-      if (!holder.equals(Optional.of(former))) {
-        pins.unpin(id, former);
-      }
-    }
+    // Pin first, so that a checkpoint is never without a pin while its holder changes.
     if (holder.isPresent()) {
-      pins.pin(id, holder.get());
+      pins.pin(id, holder.get(), change.covers(holder.get()));
     }
-    forget(id, removed);
+    if (change.isForAll) {
+      pins.unpinAllExcept(id, holder.map(Set::of).orElse(Set.of()));
+    } else {
+      Set<String> former = new TreeSet<>(change.holders);
+      holder.ifPresent(former::remove);
+      pins.unpin(id, former);
+    }
+    forget(id, change);
   }
 
-  private synchronized void forget(CheckpointId id, String[] copied) {
+  @SuppressWarnings("ReferenceEquality") // An equal value may stand for a later change.
+  private synchronized void forget(CheckpointId id, Change copied) {
     if (changes.get(id) == copied) {
-      files.pinRemovals().remove(id);
+      copied.holders.forEach(holder -> files.pinChanges().remove(id, Optional.of(holder)));
+      files.pinChanges().remove(id, Optional.empty());
       changes.remove(id);
     }
   }
 
-  private List<String> removedHolders(CheckpointId id) {
-    return List.of(changes.getOrDefault(id, new String[0]));
-  }
-
-  /** Returns whether the archive has a pin for {@code id} that this node has not removed. */
+  /**
+   * Returns whether an archived checkpoint has a pin on this node, or one in the archive that this
+   * node has not removed. A full archive may refuse to record the removal.
+   */
   boolean isPinned(CheckpointId id) throws IOException {
-    List<String> removed = removedHolders(id);
-    return archived.newestFirst().contains(id) && pins.isPinnedExceptBy(id, removed);
+    Change change = changeOf(id);
+    return files.pinned(id) || (!change.isForAll && pins.isPinned(id, change.holders));
   }
 
-  /** The archived checkpoints that {@code holder} has pinned. */
+  /** The archived checkpoints that {@code holder} has pinned, except those changed on this node. */
   List<CheckpointId> pinnedBy(String holder) throws IOException {
     List<CheckpointId> found = new ArrayList<>();
     for (CheckpointId id : archived.newestFirst()) {
-      List<String> removed = removedHolders(id);
-      if (!removed.contains(holder) && !removed.contains("") && pins.isPinnedBy(id, holder)) {
+      if (!changeOf(id).covers(holder) && pins.isPinnedBy(id, holder)) {
         found.add(id);
       }
     }

@@ -176,9 +176,15 @@ final class ArchiveScheduler {
     return rows;
   }
 
-  /** Copies a change of a pin to the archive, as {@link ArchivePinUploader#changed}. Blocks. */
-  void pinChanged(CheckpointId id, Optional<String> removed) {
-    uploads.pins().changed(id, removed);
+  /** Copies a change to the archive, as {@link CheckpointFiles#onPinChanged} reports it. Blocks. */
+  void pinChanged(CheckpointId id, Optional<String> holder) {
+    holder.ifPresentOrElse(its -> uploads.pins().changed(id, its), () -> uploads.pins().found(id));
+    scope.finish(this::copyPins);
+  }
+
+  /** Removes the pins of all holders from the archive. Blocks. */
+  void clearPins(CheckpointId id) {
+    uploads.pins().cleared(id);
     scope.finish(this::copyPins);
   }
 
@@ -216,12 +222,41 @@ final class ArchiveScheduler {
 
   /** Completes with whether the archive has a pin for {@code id}. */
   CompletableFuture<Boolean> isPinned(CheckpointId id) {
-    return watch("pins", downloading, () -> uploads.pins().isPinned(id));
+    return watch(
+        "pins",
+        downloading,
+        () -> archived.newestFirst().contains(id) && uploads.pins().isPinned(id));
   }
 
-  /** Completes with the archived checkpoints that {@code holder} has pinned. */
+  /**
+   * Completes with the archived checkpoints that {@code holder} has pinned, or with none if the
+   * archive fails or stalls.
+   */
   CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
-    return watch("pins", downloading, () -> uploads.pins().pinnedBy(holder));
+    CompletableFuture<List<CheckpointId>> search =
+        watch("pins", downloading, () -> uploads.pins().pinnedBy(holder)).copy();
+    failOnStall(search, new TransferStallDetector(scope, DRAIN_STALL_NANOS), searchProgress());
+    return search.exceptionally(failure -> {
+      log.warn(
+          "pins in the archive not read, listing only those of this node holder={} reason={}",
+          holder,
+          FailureInspector.reason(failure));
+      return List.of();
+    });
+  }
+
+  /** A search in an archive that is not thread-safe first waits for the running transfer. */
+  private long searchProgress() {
+    return archived.pins().reads() + (archive.isThreadSafe() ? 0 : archived.transfers().bytes());
+  }
+
+  private void failOnStall(
+      CompletableFuture<?> search, TransferStallDetector detector, long first) {
+    if (closed || detector.hasStalled(searchProgress() - first)) {
+      search.completeExceptionally(new IOException("the archive does not answer"));
+    } else if (!search.isDone()) {
+      scope.schedule(RETRY_NANOS, () -> failOnStall(search, detector, first));
+    }
   }
 
   /**

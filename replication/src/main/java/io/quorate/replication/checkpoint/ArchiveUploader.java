@@ -24,8 +24,9 @@ final class ArchiveUploader {
   private static final long QUOTA_LAG_NANOS = Duration.ofMinutes(5).toNanos();
 
   /**
-   * The newest pins of a job that each comparison sets again. A reader elsewhere may have pinned
-   * and unpinned such a checkpoint, and an archive has only one pin for it.
+   * The newest anonymous pins of this node's saves that {@code whenArchived} sets again, for each
+   * job. All anonymous pins have the same holder, so a reader's pin and unpin may have removed
+   * them.
    */
   private static final int RENEWED_PINS = 2;
 
@@ -90,8 +91,14 @@ final class ArchiveUploader {
       for (CheckpointInfo info : here) {
         boolean isNewest = info.equals(here.get(0));
         boolean isPinned = files.pinned(info.id());
-        if (isPinned && (!hasFoundPins || newerPins++ < RENEWED_PINS)) {
-          pins.changed(info.id(), Optional.empty());
+        if (isPinned && !hasFoundPins) {
+          pins.found(info.id());
+        }
+        if (isRequested
+            && isOwn(info)
+            && files.isPinnedBy(info.id(), "")
+            && newerPins++ < RENEWED_PINS) {
+          pins.changed(info.id(), "");
         }
         if (!(isNewest || isPinned)
             || (ids.contains(info.id())
@@ -230,9 +237,7 @@ final class ArchiveUploader {
     CheckpointId id = info.id();
     nextDeletionNanos.remove(Retention.jobOf(info));
     files.markArchived(id);
-    if (files.pinned(id)) {
-      pins.changed(id, Optional.empty());
-    }
+    files.pinOf(id).ifPresent(holder -> pins.changed(id, holder));
     return Outcome.ARCHIVED;
   }
 
@@ -248,7 +253,7 @@ final class ArchiveUploader {
       archive.deleteUnfinishedExcept(refused.id());
       if (due != null && now - due >= 0) {
         nextDeletionNanos.put(job, now + QUOTA_LAG_NANOS);
-        archived.deleteOldest(job, files::pinned);
+        archived.deleteOldest(job, files::pinned, pins::isPinned);
       }
     } catch (IOException e) {
       log.warn("cannot free space in the full checkpoint archive reason={}", e.toString());
@@ -258,7 +263,7 @@ final class ArchiveUploader {
   /** Deletes the checkpoints that {@code uploaded} replaces, and abandoned uploads. */
   Void deleteOld(CheckpointInfo uploaded) throws IOException {
     try {
-      archived.deleteOld(uploaded, files::pinned);
+      archived.deleteOld(uploaded, files::pinned, pins::isPinned);
     } finally {
       archive.deleteUnfinished();
     }

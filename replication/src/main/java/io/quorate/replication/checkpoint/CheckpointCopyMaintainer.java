@@ -343,7 +343,7 @@ final class CheckpointCopyMaintainer {
 
   private Void pinIfPresent(CheckpointId id, String holder) {
     if (files.isCommitted(id)) {
-      files.pin(id, holder);
+      files.copyPin(id, holder);
     }
     return null;
   }

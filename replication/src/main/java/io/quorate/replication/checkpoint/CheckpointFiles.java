@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * DIRECTORY/ID/archived    if it was uploaded to an archive, or downloaded from one
  * DIRECTORY/ID/saving      locked by whoever writes the checkpoint
  * DIRECTORY/spare          an empty marker, present until an application opens the store here
- * DIRECTORY/unpinned/ID    see {@link PinRemovalFiles}
+ * DIRECTORY/pin-changes/   see {@link PinChangeFiles}
  * </pre>
  *
  * <p>A directory without a manifest is a save that did not finish, or a deletion that did not
@@ -471,13 +471,29 @@ final class CheckpointFiles {
 
   /** A pin without a holder, which is empty, replaces any other pin. */
   void pin(CheckpointId id, String holder) {
-    if (holder.isEmpty() ? !isPinnedBy(id, holder) : !pinned(id)) {
-      listing.change(id, () -> storage.replace(path(id) + "/" + PIN, Codec.STRING.encode(holder)));
+    Optional<String> former = pinOf(id);
+    if (holder.isEmpty() ? !former.equals(Optional.of(holder)) : former.isEmpty()) {
+      writePin(id, holder);
+      pinListener.accept(id, Optional.of(holder));
+      former.ifPresent(_ -> pinListener.accept(id, former));
+    }
+  }
+
+  /** As {@link #pin}, for a pin that was found on a peer, which may have missed its removal. */
+  void copyPin(CheckpointId id, String holder) {
+    if (pinned(id)) {
+      pin(id, holder);
+    } else {
+      writePin(id, holder);
       pinListener.accept(id, Optional.empty());
     }
   }
 
-  /** Reports each change of a pin, with the former holder if the pin was removed. */
+  private void writePin(CheckpointId id, String holder) {
+    listing.change(id, () -> storage.replace(path(id) + "/" + PIN, Codec.STRING.encode(holder)));
+  }
+
+  /** Reports the holder of each pin that is set or removed, and no holder for a copied pin. */
   void onPinChanged(BiConsumer<CheckpointId, Optional<String>> listener) {
     pinListener = listener;
   }
@@ -489,8 +505,8 @@ final class CheckpointFiles {
     holder.ifPresent(_ -> pinListener.accept(id, holder));
   }
 
-  PinRemovalFiles pinRemovals() {
-    return new PinRemovalFiles(storage, directory + "/unpinned");
+  PinChangeFiles pinChanges() {
+    return new PinChangeFiles(storage, directory + "/pin-changes");
   }
 
   boolean wasArchived(CheckpointId id) {

@@ -2,10 +2,12 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.lifecycle.Scope;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** Sets and removes the pins of a store, and informs its peers and its archive. Thread-safe. */
 final class CheckpointPinner {
@@ -32,28 +34,34 @@ final class CheckpointPinner {
   CompletableFuture<Void> pin(CheckpointId id, String holder) {
     return changePin(() -> {
       files.info(id);
-      files.pin(id, holder);
+      if (files.isPinnedBy(id, holder)) {
+        // The archive may have lost the pin to another node's unpin.
+        copyToArchive(id, holder);
+      } else {
+        files.pin(id, holder);
+      }
       archiver.ifPresent(its -> scope.finish(its::compareAgain));
       return Optional.of(new CheckpointMessage.Pin(id, holder));
     });
   }
 
-  /** Removes the pin, regardless of its holder. */
+  /** Removes this node's pin, regardless of its holder, or else all pins in the archive. */
   CompletableFuture<Void> unpin(CheckpointId id) {
     return store.whenFormed(() ->
         isOnlyArchived(id)
             .thenCompose(isArchived ->
                 changeAndShare(() -> {
-                  if (!files.pinned(id) && !isArchived) {
-                    // Fails for an unknown id. After a failed repair, only the pin is left.
-                    files.info(id);
+                  if (files.pinned(id)) {
+                    // After a failed repair, only the pin is left.
+                    return removePin(id, "");
                   }
-                  Optional<CheckpointMessage> message =
-                      files.pinned(id) || !isArchived
-                          ? removePin(id, "")
-                          : Optional.of(new CheckpointMessage.Unpin(id, ""));
-                  unpinInArchive(id, "");
-                  return message;
+                  if (!isArchived) {
+                    files.info(id); // fails for an unknown id
+                  }
+                  archiver.ifPresent(its -> its.clearPins(id));
+                  return isArchived
+                      ? Optional.of(new CheckpointMessage.Unpin(id, ""))
+                      : removePin(id, "");
                 })));
   }
 
@@ -71,23 +79,29 @@ final class CheckpointPinner {
   /** Removes the pin if {@code holder} has set it. */
   CompletableFuture<Void> unpin(CheckpointId id, String holder) {
     return changePin(() -> {
-      Optional<CheckpointMessage> message =
-          files.isPinnedBy(id, holder) ? removePin(id, holder) : Optional.empty();
-      unpinInArchive(id, holder);
-      return message;
+      if (files.isPinnedBy(id, holder)) {
+        return removePin(id, holder);
+      }
+      // The archive may have a pin that this node lacks, as after the loss of a disk.
+      copyToArchive(id, holder);
+      return Optional.empty();
     });
   }
 
-  /** The archive may have a pin that this node lacks, as after the loss of a disk. */
-  private void unpinInArchive(CheckpointId id, String holder) {
+  private void copyToArchive(CheckpointId id, String holder) {
     archiver.ifPresent(its -> its.pinChanged(id, Optional.of(holder)));
   }
 
-  /** The pins of {@code holder} in the archive. On the loop. */
-  CompletableFuture<List<CheckpointId>> archivedPinsOf(String holder) {
+  /** Adds the pins of {@code holder} in the archive to those {@code here}. On the loop. */
+  CompletableFuture<List<CheckpointId>> withArchivedPins(List<CheckpointId> here, String holder) {
     return archiver
         .map(its -> its.pinnedBy(holder))
-        .orElseGet(() -> CompletableFuture.completedFuture(List.of()));
+        .orElseGet(() -> CompletableFuture.completedFuture(List.of()))
+        .thenApply(archived ->
+            Stream.concat(here.stream(), archived.stream())
+                .distinct()
+                .sorted(Comparator.reverseOrder())
+                .toList());
   }
 
   private Optional<CheckpointMessage> removePin(CheckpointId id, String holder) {

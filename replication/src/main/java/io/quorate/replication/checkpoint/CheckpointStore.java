@@ -219,31 +219,31 @@ public interface CheckpointStore extends Lifecycle {
    */
   CompletableFuture<Void> pin(CheckpointId id);
 
-  /** Lets {@code id} be collected again. */
+  /**
+   * Lets {@code id} be collected again. Removes this node's pin, regardless of its holder. If this
+   * node has none, removes the pins of all holders from the archive.
+   */
   CompletableFuture<Void> unpin(CheckpointId id);
 
   /**
-   * Pins {@code id} in the name of {@code holder}, unless it is pinned already. A later {@link
-   * #pin(CheckpointId)} takes the pin over.
+   * Pins {@code id} in the name of {@code holder}, unless it is pinned on this node already. A
+   * later {@link #pin(CheckpointId)} takes the pin over. An archive keeps the pins of different
+   * holders apart, and keeps the checkpoint until all are removed.
    */
   CompletableFuture<Void> pin(CheckpointId id, String holder);
 
   /** Removes the pin of {@code id} if {@code holder} has it. */
   CompletableFuture<Void> unpin(CheckpointId id, String holder);
 
-  /** The checkpoints on this node that {@code holder} has pinned, newest first. */
-  CompletableFuture<List<CheckpointId>> pinnedBy(String holder);
-
   /**
-   * The checkpoints that {@code holder} has pinned in the archive, newest first; none without an
-   * archive. {@link #fetch} brings them to this node. Makes a request for each archived checkpoint,
-   * and fails if the archive does.
+   * The checkpoints that {@code holder} has pinned on this node or in the archive, newest first.
+   * {@link #fetch} brings the latter to this node.
    *
-   * @since 0.5.0
+   * <p>Makes a request for each archived checkpoint, after the running transfer if the archive is
+   * not thread-safe. If the archive fails, or makes no progress for 30 s, logs a warning and lists
+   * only the pins on this node.
    */
-  default CompletableFuture<List<CheckpointId>> archivedPinsOf(String holder) {
-    return CompletableFuture.completedFuture(List.of());
-  }
+  CompletableFuture<List<CheckpointId>> pinnedBy(String holder);
 
   /**
    * Deletes all but the newest {@code keepLast}, the pinned, those being read, and the newest that

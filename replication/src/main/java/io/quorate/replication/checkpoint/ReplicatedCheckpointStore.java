@@ -579,17 +579,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         result ->
             scope
                 .blocking(directory, here)
-                .whenComplete((value, failure) -> finish(result, value, failure)));
-  }
-
-  @Override
-  public CompletableFuture<List<CheckpointId>> archivedPinsOf(String holder) {
-    named(holder);
-    return calls.begin(
-        StoreCallRunner.NO_LIMIT,
-        result ->
-            pinner
-                .archivedPinsOf(holder)
+                .thenCompose(ids -> pinner.withArchivedPins(ids, holder))
                 .whenComplete((value, failure) -> finish(result, value, failure)));
   }
 

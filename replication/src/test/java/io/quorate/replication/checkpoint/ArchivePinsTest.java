@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
@@ -92,9 +93,21 @@ class ArchivePinsTest {
                 + "="
                 + new String(object.getValue(), StandardCharsets.UTF_8))
         .containsExactlyInAnyOrder(
-            "quorate-pin-1=1 000000000001-trainer 1",
-            "quorate-pin-1-e12162269424890d=1 000000000001-trainer 1 best",
-            "quorate-pin-2=1 000000000001-trainer 2");
+            "quorate-pin-1-1=1 000000000001-trainer 1 1",
+            "quorate-pin-1-6e4296ee777f4e36=1 000000000001-trainer 1 holder best",
+            "quorate-pin-1-2=1 000000000001-trainer 1 2");
+  }
+
+  @Test
+  void the_files_of_changes_that_the_archive_lacks_keep_their_names() {
+    CheckpointId good = save();
+    memory.isDown = true;
+    await(store().unpin(good));
+    await(store().pin(good, "best"));
+
+    assertThat(trainer.environment().storage().list("checkpoints/pin-changes"))
+        .containsExactlyInAnyOrder(
+            "all-000000000001-trainer", "8f4375ec65c2c409-000000000001-trainer");
   }
 
   @Test
@@ -106,14 +119,14 @@ class ArchivePinsTest {
     await(store().whenArchived());
     await(store().pin(taken));
     replaceMachine();
-    assertThat(await(store().archivedPinsOf("best"))).containsExactly(own);
-    assertThat(await(store().archivedPinsOf("other"))).isEmpty();
+    assertThat(await(store().pinnedBy("best"))).containsExactly(own);
+    assertThat(await(store().pinnedBy("other"))).isEmpty();
 
     await(store().fetch(taken));
     await(store().pin(taken, "best"));
     await(store().unpin(taken, "best"));
     await(store().unpin(own, "best"));
-    assertThat(await(store().archivedPinsOf("best"))).isEmpty();
+    assertThat(await(store().pinnedBy("best"))).isEmpty();
     assertThat(archivedAfterMoreSaves()).contains(taken).doesNotContain(own);
   }
 
@@ -127,7 +140,7 @@ class ArchivePinsTest {
     for (int i = 0; i < 21; i++) {
       await(i % 2 == 0 ? store().pin(id) : store().unpin(id));
       await(store().whenArchived());
-      assertThat(pins.isPinned(id)).isEqualTo(i % 2 == 0);
+      assertThat(pins.isPinned(id, Set.of())).isEqualTo(i % 2 == 0);
     }
   }
 
@@ -173,7 +186,7 @@ class ArchivePinsTest {
     trainer.restart();
 
     assertThat(archivedAfterMoreSaves()).doesNotContain(former);
-    assertThat(trainer.environment().storage().list("checkpoints/unpinned")).isEmpty();
+    assertThat(trainer.environment().storage().list("checkpoints/pin-changes")).isEmpty();
   }
 
   @Test
@@ -213,6 +226,104 @@ class ArchivePinsTest {
     replaceMachine();
 
     assertThat(archivedAfterMoreSaves()).contains(best);
+  }
+
+  private CheckpointStore reader() {
+    return CheckpointStore.open(
+        simulation.environment(NodeId.of("reader")), CheckpointOptions.in("read"), archive);
+  }
+
+  @Test
+  void a_second_holders_pin_outlasts_its_machine_and_the_first_pin() throws IOException {
+    CheckpointId release = save();
+    CheckpointStore reader = reader();
+    await(reader.fetch(release));
+    await(reader.pin(release, "evaluation"));
+    await(reader.whenArchived());
+    await(store().pin(release, "release"));
+    replaceMachine();
+    await(reader.unpin(release, "evaluation"));
+    await(reader.whenArchived());
+    assertThat(archivedAfterMoreSaves()).contains(release);
+
+    await(store().unpin(release, "release"));
+    assertThat(archivedAfterMoreSaves()).doesNotContain(release);
+  }
+
+  @Test
+  void an_anonymous_pin_is_renewed_after_the_anonymous_pin_of_a_reader() throws IOException {
+    CheckpointId good = save();
+    await(store().pin(good));
+    await(store().whenArchived());
+    CheckpointStore reader = reader();
+    await(reader.fetch(good));
+    await(reader.pin(good));
+    await(reader.unpin(good));
+    await(reader.whenArchived());
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).contains(good);
+  }
+
+  @Test
+  void a_nightly_job_on_a_temporary_disk_rotates_its_pin() throws IOException {
+    for (int night = 0; night < 8; night++) {
+      CheckpointId result = save();
+      List<CheckpointId> former = await(store().pinnedBy("current"));
+      await(store().pin(result, "current"));
+      former.forEach(id -> await(store().unpin(id, "current")));
+      replaceMachine();
+    }
+
+    assertThat(archive.list()).hasSize(3);
+  }
+
+  @Test
+  void an_unpin_frees_an_archive_that_refuses_every_write() throws IOException {
+    CheckpointId old = save();
+    await(store().pin(old));
+    save();
+    memory.refusesPins = true;
+    memory.maxObjects = 4;
+    await(store().unpin(old));
+
+    assertThat(List.of(save())).isSubsetOf(archive.list());
+    assertThat(archive.list()).doesNotContain(old);
+  }
+
+  @Test
+  void a_node_that_has_missed_an_unpin_does_not_restore_the_pin() throws IOException {
+    CheckpointId former = save();
+    await(store().pin(former, "best"));
+    await(store().whenArchived());
+    trainer.crash();
+    CheckpointStore other = reader();
+    await(other.unpin(former, "best"));
+    await(other.whenArchived());
+    trainer.restart();
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).doesNotContain(former);
+  }
+
+  @Test
+  void the_changes_of_several_holders_during_an_outage_outlast_a_restart() throws IOException {
+    CheckpointId again = save();
+    await(store().pin(again, "best"));
+    CheckpointId former = save();
+    await(store().pin(former, "best"));
+    await(store().unpin(again, "best"));
+    await(store().whenArchived());
+    memory.isDown = true;
+    await(store().pin(again, "best"));
+    await(store().unpin(former, "best"));
+    await(store().unpin(former, "other"));
+    trainer.crash();
+    memory.isDown = false;
+    trainer.restart();
+    replaceMachine();
+
+    assertThat(archivedAfterMoreSaves()).contains(again).doesNotContain(former);
   }
 
   @Test

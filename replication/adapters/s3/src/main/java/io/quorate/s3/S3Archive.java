@@ -66,7 +66,7 @@ import software.amazon.awssdk.services.s3.model.S3Response;
  * call starts over, so allow more retries on an unreliable link. If the server permanently refuses
  * to read a checkpoint, delete its manifest to use an older one.
  *
- * <p>Pins are small shards with names such as {@code quorate-pin-1}, so any {@code
+ * <p>Pins are small shards with names such as {@code quorate-pin-1-1}, so any {@code
  * CheckpointArchive} stores them. Without the right {@code s3:DeleteObject}, old checkpoints stay,
  * with a warning. If the server reports a full bucket, unfinished uploads are deleted, and then the
  * oldest checkpoint every five minutes, but never the newest intact one or pinned ones. MinIO with

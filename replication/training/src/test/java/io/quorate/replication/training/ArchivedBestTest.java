@@ -24,7 +24,7 @@ class ArchivedBestTest {
             fleet.master(steps).keepBest(model -> Math.abs(model.step() - bestStep)).open()) {
       long best = fleet.await(master.best()).orElseThrow().step();
       fleet.await(store.whenArchived());
-      assertThat(fleet.await(store.archivedPinsOf("best of job"))).hasSize(1);
+      assertThat(fleet.await(store.pinnedBy("best of job"))).hasSize(1);
       return best;
     }
   }
@@ -61,7 +61,7 @@ class ArchivedBestTest {
           best.addFirst(fleet.await(master.best()).orElseThrow().id());
           fleet.await(store.whenArchived());
 
-          assertThat(fleet.await(store.archivedPinsOf("best of job")))
+          assertThat(fleet.await(store.pinnedBy("best of job")))
               .isEqualTo(best.subList(0, Math.min(run, 2)));
         }
       }

@@ -200,11 +200,6 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   }
 
   @Override
-  public CompletableFuture<List<CheckpointId>> archivedPinsOf(String holder) {
-    return store.archivedPinsOf(holder);
-  }
-
-  @Override
   public CompletableFuture<Void> whenArchived() {
     return store.whenArchived();
   }

@@ -14,6 +14,8 @@ import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
@@ -45,6 +47,11 @@ final class BestCheckpointSelector {
 
   /** Completes when the pins in the archive await their validation. New checkpoints go first. */
   private CompletableFuture<Void> archived = done();
+
+  /**
+   * The checkpoints that this master has validated or queued before {@link #archived} completes.
+   */
+  private final Set<CheckpointId> known = new TreeSet<>();
 
   /** The newest checkpoint whose validation has not begun; it is pinned. */
   private Optional<CheckpointInfo> waiting = Optional.empty();
@@ -78,24 +85,32 @@ final class BestCheckpointSelector {
         store
             .list()
             .thenComposeAsync(this::validateAll, scope)
-            .thenCompose(all -> pinFirst(ranked(all)).thenCompose(done -> unpinLosers(all))));
-    then(this::unpinOldRuns);
+            .thenCompose(
+                all -> pinFirst(ranked(all)).thenComposeAsync(done -> unpinLosers(all), scope)));
     archived =
-        idle.thenCompose(_ -> store.archivedPinsOf(holder))
-            .exceptionally(problem -> {
-              log.warn("pins in the archive not read reason={}", FailureInspector.reason(problem));
-              return List.of();
-            })
-            .thenComposeAsync(
-                pinned -> FutureCombinators.all(pinned.stream().map(this::recover).toList()),
+        idle.thenCompose(_ -> store.pinnedBy(holder))
+            .thenCompose(
+                pinned -> store.list().thenComposeAsync(here -> resumePins(pinned, here), scope))
+            .handleAsync(
+                (done, problem) -> {
+                  report(problem);
+                  return done;
+                },
                 scope);
+  }
+
+  /** Unpins old runs, and validates the pinned checkpoints that this master has not seen. */
+  private CompletableFuture<Void> resumePins(List<CheckpointId> pinned, List<CheckpointInfo> here) {
+    List<CheckpointInfo> otherRuns =
+        here.stream().filter(info -> run.isOtherRun(info) && pinned.contains(info.id())).toList();
+    then(() -> keepPreviousRun(otherRuns));
+    otherRuns.forEach(info -> known.add(info.id()));
+    return FutureCombinators.all(
+        pinned.stream().filter(id -> !known.contains(id)).map(this::recover).toList());
   }
 
   /** Pins the copy at once: on a new machine, only the archive has this checkpoint and its pin. */
   private CompletableFuture<Void> recover(CheckpointId id) {
-    if (best.filter(info -> info.id().equals(id)).isPresent()) {
-      return done();
-    }
     return store
         .fetch(id)
         .thenCompose(
@@ -115,18 +130,6 @@ final class BestCheckpointSelector {
     return lossOf(info)
         .thenComposeAsync(
             loss -> loss.isNaN() ? done() : keepBetter(new Candidate(info, loss)), scope);
-  }
-
-  private CompletableFuture<Void> unpinOldRuns() {
-    return store
-        .list()
-        .thenCombine(
-            store.pinnedBy(holder),
-            (all, pinned) ->
-                all.stream()
-                    .filter(info -> run.isOtherRun(info) && pinned.contains(info.id()))
-                    .toList())
-        .thenComposeAsync(this::keepPreviousRun, scope);
   }
 
   /**
@@ -160,6 +163,7 @@ final class BestCheckpointSelector {
         all.stream().sorted(Comparator.comparingLong(CheckpointInfo::step)).toList()) {
       if (!run.isOtherRun(info)
           && StateShardCodec.jobOf(info).filter(run.job()::equals).isPresent()) {
+        known.add(info.id());
         chain =
             chain
                 .thenCompose(done -> lossOf(info))
@@ -178,18 +182,11 @@ final class BestCheckpointSelector {
 
   /** A checkpoint whose validation has failed may be the best one, so it keeps its pin. */
   private CompletableFuture<Void> unpinLosers(List<Candidate> candidates) {
-    return store
-        .pinnedBy(holder)
-        .thenComposeAsync(
-            pinned ->
-                FutureCombinators.all(
-                    candidates.stream()
-                        .filter(each -> !Double.isNaN(each.loss()))
-                        .map(Candidate::info)
-                        .filter(info -> pinned.contains(info.id()))
-                        .map(this::unpin)
-                        .toList()),
-            scope);
+    return FutureCombinators.all(
+        candidates.stream()
+            .filter(each -> !Double.isNaN(each.loss()))
+            .map(each -> unpin(each.info()))
+            .toList());
   }
 
   /** A pin that too few peers have taken is no reason to prefer a worse checkpoint. */
@@ -236,6 +233,9 @@ final class BestCheckpointSelector {
 
   /** Validates {@code info}, unless a newer checkpoint arrives before its turn. */
   void offer(CheckpointInfo info) {
+    if (!archived.isDone()) {
+      known.add(info.id());
+    }
     Optional<CheckpointInfo> skipped = waiting;
     waiting = Optional.of(info);
     scope.then(pin(info), (done, problem) -> report(problem));
