@@ -29,7 +29,9 @@ import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.TrainingWorker;
 import io.quorate.replication.training.WorkerBuilder;
 import java.io.OutputStream;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -407,6 +409,152 @@ class ClusterTrainingTest {
       bucket.shards.keySet().removeIf(key -> key.contains("quorate-rows"));
       fleet.node(fleet.report("x", "tables").text("leader")).wipe();
       assertThat(rowsOn(fleet, fleet.running().getFirst())).containsExactly(expected);
+    }
+  }
+
+  /** Makes {@code bucket} slow, and returns the names of the shards that it transfers. */
+  private static List<String> slowDown(Fleet<Node> fleet, MemoryBucket bucket) {
+    List<String> transfers = new ArrayList<>();
+    bucket.beforeWrite =
+        name -> {
+          transfers.add(name);
+          fleet.sim.takeTime(Duration.ofSeconds(8));
+        };
+    bucket.beforeRead = transfers::add;
+    fleet.running().forEach(name -> fleet.node(name).closeGradually());
+    return transfers;
+  }
+
+  private static void stopAll(Fleet<Node> fleet) {
+    fleet.running().forEach(name -> fleet.node(name).stop());
+    fleet.sim.runUntil(() -> fleet.running().isEmpty(), Fleet.LIMIT);
+  }
+
+  private static void assertHasLastRows(MemoryBucket bucket) {
+    bucket.beforeWrite = _ -> {};
+    bucket.beforeRead = _ -> {};
+    try (var fleet = new Fleet<>(6, "x y z", cluster -> withArchive(cluster, bucket))) {
+      assertThat(fleet.await(fleet.on("x").checkpoints.latest()).orElseThrow().step())
+          .isEqualTo(STEPS);
+      fleet.await(fleet.on("x").job.model());
+      assertThat(rowsOn(fleet, "y")).hasSize(2 * KEYS);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void nodes_that_close_together_leave_the_whole_last_checkpoint_in_the_archive() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      slowDown(fleet, bucket);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).job.ended()));
+      stopAll(fleet);
+    }
+
+    assertHasLastRows(bucket);
+  }
+
+  @Test
+  @Tag("slow")
+  void nodes_that_all_wait_for_the_archive_upload_the_last_rows_once() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c d e", cluster -> withArchive(cluster, bucket))) {
+      List<String> transfers = slowDown(fleet, bucket);
+      fleet.running().stream()
+          .map(fleet::on)
+          .map(node -> node.job.model().thenCompose(_ -> node.checkpoints.whenArchived()))
+          .toList()
+          .forEach(fleet::await);
+      stopAll(fleet);
+
+      assertThat(transfers).filteredOn("quorate-rows-1"::equals).hasSameSizeAs(bucket.list());
+    }
+
+    assertHasLastRows(bucket);
+  }
+
+  @Test
+  @Tag("slow")
+  void one_other_node_takes_over_the_upload_of_a_master_that_dies() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      List<String> transfers = slowDown(fleet, bucket);
+      String master = masterOf(fleet, Node::job);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).job.model()));
+      var waits =
+          fleet.running().stream()
+              .filter(name -> !name.equals(master))
+              .map(name -> fleet.on(name).checkpoints.whenArchived())
+              .toList();
+      fleet.run(5);
+      fleet.node(master).wipe();
+      transfers.clear();
+      waits.forEach(fleet::await);
+
+      assertThat(transfers).containsOnlyOnce("quorate-rows-1");
+    }
+
+    assertHasLastRows(bucket);
+  }
+
+  @Test
+  @Tag("slow")
+  void a_closing_master_archives_the_dense_part_if_the_tables_are_closed() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      slowDown(fleet, bucket);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).job.model()));
+      CheckpointId last = fleet.await(fleet.on("a").checkpoints.latest()).orElseThrow().id();
+      fleet.running().forEach(name -> fleet.on(name).tables.close());
+      stopAll(fleet);
+
+      assertThat(bucket.list()).contains(last);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void an_archive_that_hangs_does_not_keep_nodes_from_closing() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      slowDown(fleet, bucket);
+      bucket.beforeWrite = _ -> fleet.sim.takeTime(Duration.ofHours(1));
+      String master = masterOf(fleet, Node::job);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).job.model()));
+
+      fleet.running().stream()
+          .filter(name -> !name.equals(master))
+          .forEach(name -> fleet.node(name).stop());
+      fleet.sim.runUntil(() -> fleet.running().size() == 1, Duration.ofMinutes(2));
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void rows_are_restored_through_a_wrapper_of_the_checkpoint_store() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      reportOf(fleet, Node::job);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).checkpoints.whenArchived()));
+    }
+    Function<Cluster, Node> open =
+        cluster ->
+            withTables(
+                cluster,
+                false,
+                TABLES,
+                CheckpointStore.open(cluster, "ranker", CheckpointOptions.defaults(), bucket));
+
+    try (var fleet = new Fleet<>(6, "x y z", open)) {
+      Node node = fleet.on("x");
+      Object wrapper =
+          Proxy.newProxyInstance(
+              getClass().getClassLoader(),
+              new Class<?>[] {CheckpointStore.class},
+              (_, method, arguments) -> method.invoke(node.checkpoints, arguments));
+      fleet.await(node.tables.serve(1, (CheckpointStore) wrapper));
+
+      assertThat(rowsOn(fleet, "y")).hasSize(2 * KEYS);
     }
   }
 

@@ -115,6 +115,22 @@ final class ArchiveCheckpointIndex {
         : Optional.of(ArchiveRowIndex.decode(read(id, index.get())));
   }
 
+  /** Returns whether {@code info} has embedding rows, and its manifest in the archive has none. */
+  boolean lacksRows(CheckpointInfo info) throws IOException {
+    return ArchiveRowIndex.snapshotOf(info).isPresent()
+        && ArchiveRowIndex.shardIn(stored(info.id())).isEmpty();
+  }
+
+  /** The newest checkpoint of {@code job} that was archived with embedding rows. */
+  Optional<CheckpointId> newestWithRows(String job) throws IOException {
+    for (CheckpointId id : newestFirst()) {
+      if (jobOf(id).equals(job) && ArchiveRowIndex.shardIn(stored(id)).isPresent()) {
+        return Optional.of(id);
+      }
+    }
+    return Optional.empty();
+  }
+
   /** Reads and verifies a shard that fits into memory. */
   byte[] read(CheckpointId id, ShardInfo shard) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream(Math.toIntExact(shard.bytes()));
@@ -322,10 +338,7 @@ final class ArchiveCheckpointIndex {
       CheckpointInfo info = info(id);
       List<ShardInfo> shards = new ArrayList<>(info.shards());
       if (withRows && ArchiveRowIndex.snapshotOf(info).isPresent()) {
-        rowsOf(id)
-            .ifPresentOrElse(
-                rows -> shards.addAll(rows.parts()),
-                () -> log.warn("an earlier release archived a checkpoint without rows id={}", id));
+        rowsOf(id).ifPresent(rows -> shards.addAll(rows.parts()));
       }
       for (ShardInfo shard : shards) {
         ShardDigest digest = new ShardDigest();

@@ -5,13 +5,26 @@ import io.quorate.core.future.AsyncStepLoops;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.storage.StorageException;
 import io.quorate.replication.checkpoint.ArchiveUploader.Outcome;
 import io.quorate.replication.cluster.TableRowRegistry;
+import io.quorate.replication.cluster.TableRowRegistry.Backlog;
+import io.quorate.replication.cluster.TableRowRegistry.Claim;
+import io.quorate.replication.cluster.TableRowRegistry.Rival;
+import io.quorate.replication.cluster.TableRowRegistry.Upload;
+import java.io.FileNotFoundException;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
@@ -21,9 +34,13 @@ import java.util.stream.IntStream;
  * <p>The rows are part of their checkpoint's upload, and precede its manifest. An archived
  * checkpoint is therefore whole, whatever fails, and the rows need no schedule, retention or pins
  * of their own. They pass through the memory of this node, so the nodes that hold rows need no
- * access to the archive. A node that cannot read the rows publishes nothing.
+ * access to the archive. Of the nodes that want a checkpoint archived, only one sends its rows.
  *
- * <p>{@link #upload} belongs to the event loop. The other methods are thread-safe.
+ * <p>If the rows stay unavailable, the checkpoint is archived without them, so that its dense part
+ * outlasts the disks. This is final, since an archive never replaces a manifest.
+ *
+ * <p>The methods of {@link TableRowRegistry.Archive} and {@link #steps} are thread-safe. The others
+ * belong to the event loop.
  */
 final class ArchiveRowTransfer implements TableRowRegistry.Archive {
   /** The nodes have not delivered the rows of a checkpoint. A later attempt may succeed. */
@@ -43,51 +60,167 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
   /** The threads that call the archive. */
   record Lanes(Executor uploading, Executor downloading) {}
 
+  /** The attempts in a row that have lacked the rows of a job. */
+  private record Outage(long sinceNanos, int attempts, RowsUnavailableException last) {}
+
+  /** The time in which the nodes that hold rows may return, and the least number of attempts. */
+  private static final long OUTAGE_NANOS = 60_000_000_000L;
+
+  private static final int ATTEMPTS = 5;
+
+  /** A closing node may be killed soon, so it makes fewer attempts. */
+  private static final int CLOSING_ATTEMPTS = 3;
+
   private final TableRowRegistry tables;
   private final Scope scope;
   private final ArchiveUploader uploads;
   private final ArchiveCheckpointIndex archived;
   private final Lanes lanes;
+  private final Function<String, Backlog> backlog;
+  private final AtomicLong steps = new AtomicLong();
 
+  /** By job, so that frequent saves do not restart the time. Ends with a whole checkpoint. */
+  private final Map<String, Outage> outages = new TreeMap<>();
+
+  /** The checkpoint whose rows this node is sending. */
+  private Optional<CheckpointId> sending = Optional.empty();
+
+  private boolean isClosing;
+
+  /**
+   * Creates the transfers of one store.
+   *
+   * @param backlog lists the uploads of a job; called on the loop
+   */
   ArchiveRowTransfer(
       TableRowRegistry tables,
       Scope scope,
       ArchiveUploader uploads,
       ArchiveCheckpointIndex archived,
-      Lanes lanes) {
+      Lanes lanes,
+      Function<String, Backlog> backlog) {
     this.tables = tables;
     this.scope = scope;
     this.uploads = uploads;
     this.archived = archived;
     this.lanes = lanes;
+    this.backlog = backlog;
   }
 
-  /** Returns whether {@code info} has rows, and its tables are not open on this node. */
-  boolean lacksTables(CheckpointInfo info) {
+  /** Counts the progress that moves no bytes to the archive: scans, and waits for other nodes. */
+  long steps() {
+    return steps.get();
+  }
+
+  /** Shortens the wait for unavailable rows. */
+  void beginClosing() {
+    isClosing = true;
+  }
+
+  /** Returns whether another node has saved {@code info}, and its tables are not open here. */
+  boolean isLeftToOthers(CheckpointInfo info) {
     return ArchiveRowIndex.snapshotOf(info).isPresent()
-        && tables.sourceOf(Retention.jobOf(info)).isEmpty();
+        && !uploads.isOwn(info)
+        && tables.tablesOf(Retention.jobOf(info)).isEmpty();
   }
 
-  /** Uploads a checkpoint with the rows of {@code snapshot}. Completes on the loop. */
+  /** The upload of {@code info} as other nodes see it; empty for a checkpoint without rows. */
+  Optional<Upload> uploadOf(CheckpointInfo info) {
+    Claim waiting = uploads.isOwn(info) ? Claim.HAS_SAVED : Claim.HAS_COPY;
+    Claim claim = sending.equals(Optional.of(info.id())) ? Claim.IS_SENDING : waiting;
+    return ArchiveRowIndex.snapshotOf(info).map(snapshot -> new Upload(snapshot, claim));
+  }
+
+  /** The attempts in a row that have lacked the rows of the job of {@code info}. */
+  int failedAttempts(CheckpointInfo info) {
+    return outageOf(info).map(Outage::attempts).orElse(0);
+  }
+
+  /** Returns whether the rows of the job of {@code info} have been unavailable for too long. */
+  boolean isOverdue(CheckpointInfo info) {
+    return outageOf(info)
+        .filter(its ->
+            isClosing
+                ? its.attempts >= CLOSING_ATTEMPTS
+                : its.attempts >= ATTEMPTS && scope.nowNanos() - its.sinceNanos >= OUTAGE_NANOS)
+        .isPresent();
+  }
+
+  private Optional<Outage> outageOf(CheckpointInfo info) {
+    return Optional.ofNullable(outages.get(Retention.jobOf(info)));
+  }
+
+  /** The failure for the outcome {@link Outcome#WITHOUT_ROWS}. */
+  RefusedException withoutRows(CheckpointInfo info) {
+    return new RefusedException(
+        "checkpoint "
+            + info.id()
+            + " is in the archive without the rows of its tables; keep the nodes' disks, open the"
+            + " tables on all nodes, delete this checkpoint's folder in the archive, and call"
+            + " whenArchived() again. Cause: "
+            + outageOf(info)
+                .map(its -> FailureInspector.reason(its.last.getCause()))
+                .orElse("a node of release 0.4.0 uploaded it, or a node that could not read them"));
+  }
+
+  /** Uploads a checkpoint with its rows, unless another node does. Completes on the loop. */
   CompletableFuture<Outcome> upload(CheckpointInfo info, String snapshot) {
-    return scope
-        .<Optional<Outcome>>blocking(lanes.uploading, () -> uploads.outcomeWithoutUpload(info))
+    return rivalOf(info)
+        .thenComposeAsync(
+            rival ->
+                rival == Rival.SAME_SNAPSHOT
+                    ? CompletableFuture.completedFuture(Optional.of(Outcome.DEFERRED))
+                    : outcomeWithoutUpload(info, rival),
+            scope::finish)
         .thenCompose(known ->
-            known.map(CompletableFuture::completedFuture).orElseGet(() -> send(info, snapshot)));
+            known.map(CompletableFuture::completedFuture).orElseGet(() -> send(info, snapshot)))
+        .whenComplete((outcome, failure) -> {
+          sending = Optional.empty();
+          steps.incrementAndGet();
+          if (outcome == Outcome.ARCHIVED) {
+            outages.remove(Retention.jobOf(info));
+          }
+        });
+  }
+
+  private CompletableFuture<Rival> rivalOf(CheckpointInfo info) {
+    return tables
+        .tablesOf(Retention.jobOf(info))
+        .map(its -> its.peers().rivalOf(uploadOf(info).orElseThrow()))
+        .orElseGet(() -> CompletableFuture.completedFuture(Rival.NONE))
+        .exceptionally(closedTables -> Rival.NONE);
+  }
+
+  /** A node that has only an older copy lets the saving node's newer checkpoint replace it. */
+  private CompletableFuture<Optional<Outcome>> outcomeWithoutUpload(
+      CheckpointInfo info, Rival rival) {
+    return scope.blocking(
+        lanes.uploading,
+        () -> {
+          Optional<Outcome> known = uploads.outcomeWithoutUpload(info);
+          if (known.isPresent() || uploads.isOwn(info) || uploads.isPinned(info)) {
+            return known;
+          } else if (uploads.isReplaced(info)) {
+            return Optional.of(Outcome.REPLACED);
+          }
+          return rival == Rival.NEWER_SNAPSHOT ? Optional.of(Outcome.DEFERRED) : known;
+        });
   }
 
   private CompletableFuture<Outcome> send(CheckpointInfo info, String snapshot) {
-    return fromTables(info, () -> tablesOf(info).open(snapshot))
+    sending = Optional.of(info.id());
+    return fromTables(info, () -> sourceOf(info).open(snapshot, steps::incrementAndGet))
         .thenCompose(parts -> sendParts(info, parts))
         .thenCompose(index ->
             scope.<Outcome>blocking(lanes.uploading, () -> uploads.uploadWithRows(info, index)))
-        .exceptionallyComposeAsync(failure -> unlessReplaced(info, failure), scope::finish);
+        .exceptionallyComposeAsync(failure -> afterFailure(info, failure), scope::finish);
   }
 
-  private TableRowRegistry.Source tablesOf(CheckpointInfo info) {
+  private TableRowRegistry.Source sourceOf(CheckpointInfo info) {
     String job = Retention.jobOf(info);
     return tables
-        .sourceOf(job)
+        .tablesOf(job)
+        .map(TableRowRegistry.Tables::source)
         .orElseThrow(() ->
             new RefusedException(
                 "the ParameterStore of job "
@@ -120,29 +253,41 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
   }
 
   /** Another master may have continued the job, and deleted these rows for good. */
-  private CompletableFuture<Outcome> unlessReplaced(CheckpointInfo info, Throwable failure) {
+  private CompletableFuture<Outcome> afterFailure(CheckpointInfo info, Throwable failure) {
     if (!(FailureInspector.cause(failure) instanceof RowsUnavailableException unavailable)) {
       return CompletableFuture.failedFuture(failure);
     }
+    outages.merge(
+        Retention.jobOf(info),
+        new Outage(scope.nowNanos(), 1, unavailable),
+        (before, _) -> new Outage(before.sinceNanos, before.attempts + 1, unavailable));
+    // A node without the tables cannot tell whether another node is uploading the rows.
+    boolean omitsRows = isOverdue(info) && !isLeftToOthers(info);
     return scope.blocking(
         lanes.uploading,
         () -> {
-          if (!uploads.isReplaced(info)) {
-            throw unavailable;
+          if (uploads.isReplaced(info)) {
+            return Outcome.REPLACED;
+          } else if (omitsRows) {
+            return uploads.upload(info);
           }
-          return Outcome.REPLACED;
+          throw unavailable;
         });
   }
 
   @Override
-  public CompletableFuture<Optional<TableRowRegistry.Parts>> open(String checkpointId) {
+  public CompletableFuture<Backlog> backlogOf(String job) {
+    return scope.call(() -> CompletableFuture.completedFuture(backlog.apply(job)));
+  }
+
+  @Override
+  public CompletableFuture<Optional<TableRowRegistry.Parts>> open(
+      String checkpointId, Map<String, String> metadata) {
     CheckpointId id = CheckpointId.parse(checkpointId);
-    return scope.blocking(
-        lanes.downloading,
-        () ->
-            archived.newestFirst().contains(id)
-                ? archived.rowsOf(id).map(index -> partsOf(id, index))
-                : Optional.empty());
+    return download(() ->
+        archived.newestFirst().contains(id) && archived.info(id).metadata().equals(metadata)
+            ? archived.rowsOf(id).map(index -> partsOf(id, index))
+            : Optional.empty());
   }
 
   private TableRowRegistry.Parts partsOf(CheckpointId id, ArchiveRowIndex index) {
@@ -154,8 +299,29 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
 
       @Override
       public CompletableFuture<byte[]> read(int part) {
-        return scope.blocking(lanes.downloading, () -> archived.read(id, index.parts().get(part)));
+        return download(() -> archived.read(id, index.parts().get(part)));
       }
     };
+  }
+
+  /** Repeats a damaged download once: the damage may have happened in transit. */
+  private <T> CompletableFuture<T> download(Callable<T> work) {
+    return scope.blocking(
+        lanes.downloading,
+        () -> {
+          try {
+            return work.call();
+          } catch (IOException | StorageException e) {
+            if (!ArchiveCheckpointIndex.isDamage(e)) {
+              throw e;
+            }
+          }
+          try {
+            return work.call();
+          } catch (FileNotFoundException | NoSuchFileException e) {
+            throw new StorageException(
+                StorageException.Problem.DAMAGED, "an object is missing in the archive: " + e);
+          }
+        });
   }
 }

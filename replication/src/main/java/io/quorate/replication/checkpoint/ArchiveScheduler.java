@@ -14,17 +14,20 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,9 +56,6 @@ final class ArchiveScheduler {
 
   /** An archive may buffer a part of several megabytes, and read nothing while it sends that. */
   private static final long DRAIN_STALL_NANOS = 30_000_000_000L;
-
-  /** The time for which a waiter allows the nodes that hold embedding rows to return. */
-  private static final long MISSING_ROWS_NANOS = 60_000_000_000L;
 
   private static final String STEP = "checkpoint_archived_step";
 
@@ -109,8 +109,17 @@ final class ArchiveScheduler {
   /** True if a comparison was requested since the last one began. */
   private boolean isComparisonDue;
 
-  /** For entries of {@link #waiting} whose last attempt lacked rows: the first such failure. */
-  private final Map<CheckpointId, Long> rowsMissingSinceNanos = new TreeMap<>();
+  /** The last upload that has begun; null before the first. */
+  private Upload current;
+
+  /** Returns whether the attempt for {@link #current} has stalled. */
+  private BooleanSupplier isStalled = () -> false;
+
+  /** The jobs that have saved on this node. */
+  private final Set<String> savedJobs = new TreeSet<>();
+
+  /** True from the notice that the node closes until the end of {@link #drain}. */
+  private boolean isClosing;
 
   private final List<Waiter> waiters = new ArrayList<>();
 
@@ -160,7 +169,8 @@ final class ArchiveScheduler {
             scope,
             uploads,
             archived,
-            new ArchiveRowTransfer.Lanes(uploading, downloading));
+            new ArchiveRowTransfer.Lanes(uploading, downloading),
+            this::backlogOf);
     this.metrics = environment.metrics();
     this.labels = new String[] {"directory", options.directory()};
     metrics.describe(STEP, "Step of the newest checkpoint that was archived here since the start.");
@@ -343,6 +353,7 @@ final class ArchiveScheduler {
   /** Uploads a checkpoint that is complete on this node. */
   void saved(CheckpointInfo info, SaveProgress progress) {
     Upload upload = new Upload(info, progress);
+    savedJobs.add(Retention.jobOf(info));
     // A comparison may have found the checkpoint on the disk first, without its listener.
     waiting.replaceAll((key, other) -> other.info.equals(info) ? upload : other);
     add(upload);
@@ -427,49 +438,83 @@ final class ArchiveScheduler {
   private void attempt(Upload upload, boolean isNewest) {
     CheckpointId id = upload.info.id();
     files.busy().hold(id);
+    current = upload;
+    isStalled = stallCheck();
     ArchiveRowIndex.snapshotOf(upload.info)
         .map(snapshot -> rows.upload(upload.info, snapshot))
         .orElseGet(() -> watch("upload of " + id, uploading, () -> uploads.upload(upload.info)))
         .whenComplete((outcome, failure) -> {
           // Only reserved during a pause: a save on a full disk may need the space.
           files.busy().release(id);
-          noteMissingRows(id, FailureInspector.cause(failure));
           if (failure != null) {
-            String reason = FailureInspector.cause(failure).toString();
-            log.warn("checkpoint not archived id={} reason={}", id, reason);
-            scope.schedule(pauseNanos(failures++), () -> afterPause(upload, isNewest));
+            failed(upload, isNewest, FailureInspector.cause(failure));
             return;
           }
           failures = 0;
-          if (outcome == Outcome.REPLACED) {
-            remove(upload.info);
-          } else {
-            ended(withListener(upload), isNewest, outcome == Outcome.ARCHIVED);
+          switch (outcome) {
+            case DEFERRED -> {
+              scope.schedule(RETRY_NANOS, () -> proceed(upload));
+              return;
+            }
+            case REPLACED -> remove(upload.info);
+            case WITHOUT_ROWS -> endedWithoutRows(upload.info);
+            case ARCHIVED, LOST ->
+                ended(withListener(upload), isNewest, outcome == Outcome.ARCHIVED);
           }
           proceed(upload);
         });
   }
 
-  /** Fails the waiters for rows that may be gone for good. The upload is still repeated. */
-  private void noteMissingRows(CheckpointId id, Throwable failure) {
-    rowsMissingSinceNanos
-        .keySet()
-        .removeIf(other -> waiting.values().stream().noneMatch(its -> its.info.id().equals(other)));
-    if (!(failure instanceof ArchiveRowTransfer.RowsUnavailableException)) {
-      rowsMissingSinceNanos.remove(id);
-      return;
+  /** Missing rows are no failure of the archive, which can still take the dense part. */
+  private void failed(Upload upload, boolean isNewest, Throwable cause) {
+    log.warn("checkpoint not archived id={} reason={}", upload.info.id(), cause.toString());
+    boolean lacksRows = cause instanceof ArchiveRowTransfer.RowsUnavailableException;
+    if (lacksRows && rows.isOverdue(upload.info) && rows.isLeftToOthers(upload.info)) {
+      failWaiters(upload.info, cause);
     }
-    long sinceNanos = rowsMissingSinceNanos.computeIfAbsent(id, _ -> scope.nowNanos());
-    if (scope.nowNanos() - sinceNanos >= MISSING_ROWS_NANOS) {
-      List.copyOf(waiters).stream()
-          .filter(waiter -> waiter.needed.keySet().stream().anyMatch(key -> isWaiting(key, id)))
-          .forEach(waiter -> waiter.result.completeExceptionally(failure));
-      waiters.removeIf(waiter -> waiter.result.isDone());
-    }
+    int earlier = lacksRows ? rows.failedAttempts(upload.info) - 1 : failures++;
+    scope.schedule(pauseNanos(earlier), () -> afterPause(upload, isNewest));
   }
 
-  private boolean isWaiting(String key, CheckpointId id) {
-    return waiting.containsKey(key) && waiting.get(key).info.id().equals(id);
+  /** Each later call of {@link #whenArchived} finds the manifest again, and fails too. */
+  private void endedWithoutRows(CheckpointInfo info) {
+    RefusedException failure = rows.withoutRows(info);
+    log.error("checkpoint archived without rows reason={}", failure.getMessage());
+    failWaiters(info, failure);
+    copyPins();
+    deleteOld(info);
+    remove(info);
+  }
+
+  private void failWaiters(CheckpointInfo info, Throwable failure) {
+    List.copyOf(waiters).stream()
+        .filter(waiter ->
+            waiter.needed.entrySet().stream()
+                .anyMatch(entry -> endsWith(info).test(entry.getKey(), entry.getValue())))
+        .forEach(waiter -> waiter.result.completeExceptionally(failure));
+    waiters.removeIf(waiter -> waiter.result.isDone());
+  }
+
+  /** Returns a check that is true while no upload has made progress for too long. */
+  private BooleanSupplier stallCheck() {
+    TransferStallDetector detector = new TransferStallDetector(scope, DRAIN_STALL_NANOS);
+    LongSupplier progress = () -> archived.transfers().bytes() + rows.steps();
+    long first = progress.getAsLong();
+    return () -> detector.hasStalled(progress.getAsLong() - first);
+  }
+
+  /** The uploads of the rows of {@code job} for which other nodes may wait. */
+  private TableRowRegistry.Backlog backlogOf(String job) {
+    if (closed || failures > MAX_RESUMPTIONS || (isUploading && isStalled.getAsBoolean())) {
+      return new TableRowRegistry.Backlog(List.of(), false);
+    }
+    return new TableRowRegistry.Backlog(
+        Stream.concat(waiting.values().stream(), Stream.ofNullable(isUploading ? current : null))
+            .filter(upload -> Retention.jobOf(upload.info).equals(job))
+            .flatMap(upload -> rows.uploadOf(upload.info).stream())
+            .distinct()
+            .toList(),
+        isClosing && savedJobs.contains(job));
   }
 
   /**
@@ -534,13 +579,16 @@ final class ArchiveScheduler {
 
   /** Removes a checkpoint, and older ones of its job, from the queue and from all waiters. */
   private void remove(CheckpointInfo ended) {
-    CheckpointId id = ended.id();
-    String job = Retention.jobOf(ended);
-    BiPredicate<String, Upload> hasEnded =
-        (key, other) ->
-            other.info.id().equals(id) || (key.equals(job) && other.info.id().compareTo(id) < 0);
+    BiPredicate<String, Upload> hasEnded = endsWith(ended);
     waiting.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
     settle(hasEnded);
+  }
+
+  private static BiPredicate<String, Upload> endsWith(CheckpointInfo ended) {
+    CheckpointId id = ended.id();
+    String job = Retention.jobOf(ended);
+    return (key, other) ->
+        other.info.id().equals(id) || (key.equals(job) && other.info.id().compareTo(id) < 0);
   }
 
   private void proceed(Upload ended) {
@@ -595,6 +643,11 @@ final class ArchiveScheduler {
         });
   }
 
+  /** Makes other closing nodes keep their rows until the end of {@link #drain}. */
+  void beginClosing() {
+    isClosing = true;
+  }
+
   /**
    * Completes once the uploads that are waiting now have ended, have stalled, or keep failing. A
    * closing node waits for this, since its disk may end with its process.
@@ -602,24 +655,24 @@ final class ArchiveScheduler {
   CompletableFuture<Void> drain() {
     CompletableFuture<Void> over = new CompletableFuture<>();
     NavigableMap<String, Upload> possible = new TreeMap<>(waiting);
-    possible.values().removeIf(upload -> rows.lacksTables(upload.info));
+    possible.values().removeIf(upload -> rows.isLeftToOthers(upload.info));
+    rows.beginClosing();
     waiters.add(new Waiter(possible, over));
     settle((key, upload) -> false);
-    drain(new TransferStallDetector(scope, DRAIN_STALL_NANOS), archived.transfers().bytes(), over);
-    return over;
+    drain(stallCheck(), over);
+    return over.whenComplete((done, failure) -> isClosing = false);
   }
 
-  private void drain(
-      TransferStallDetector detector, long firstBytes, CompletableFuture<Void> over) {
+  private void drain(BooleanSupplier hasStalled, CompletableFuture<Void> over) {
     // Failing uploads may move bytes, and so never stall.
     if (over.isDone()
         || failures > MAX_RESUMPTIONS
         || closed
         || scope.isClosed()
-        || detector.hasStalled(archived.transfers().bytes() - firstBytes)) {
+        || hasStalled.getAsBoolean()) {
       over.complete(null);
     } else {
-      scope.finishAfter(DRAIN_POLL_NANOS, () -> drain(detector, firstBytes, over));
+      scope.finishAfter(DRAIN_POLL_NANOS, () -> drain(hasStalled, over));
     }
   }
 

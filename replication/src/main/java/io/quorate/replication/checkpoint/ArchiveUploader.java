@@ -49,12 +49,16 @@ final class ArchiveUploader {
    */
   record Missing(List<CheckpointInfo> newest, List<CheckpointInfo> pinned) {}
 
-  /** The end of an upload that is not repeated. */
+  /** The end of an attempt that has not failed. Only a deferred upload is repeated. */
   enum Outcome {
     ARCHIVED,
+    /** The archive has the checkpoint without its embedding rows, and its manifest is final. */
+    WITHOUT_ROWS,
+    /** Another node is uploading the checkpoint, or a newer one. */
+    DEFERRED,
     /** The upload has failed, and another attempt would not help. */
     LOST,
-    /** The rows are not available, and the archive has a newer checkpoint of the job. */
+    /** The rows are not uploaded, since the archive has a newer checkpoint of the job. */
     REPLACED
   }
 
@@ -102,7 +106,8 @@ final class ArchiveUploader {
         }
         if (!(isNewest || isPinned)
             || (ids.contains(info.id())
-                && (!isRequested || archived.hasIntact(info, isOwn(info))))) {
+                && (!isRequested
+                    || (archived.hasIntact(info, isOwn(info)) && !archived.lacksRows(info))))) {
           continue;
         }
         boolean isDeleted = !isRequested && files.wasArchived(info.id());
@@ -118,7 +123,7 @@ final class ArchiveUploader {
     return missing;
   }
 
-  private boolean isOwn(CheckpointInfo info) {
+  boolean isOwn(CheckpointInfo info) {
     return info.id().origin().equals(environment.self());
   }
 
@@ -162,6 +167,10 @@ final class ArchiveUploader {
       return Optional.of(uploaded(info));
     }
     return isDeleted(info.id()) ? Optional.of(Outcome.LOST) : Optional.empty();
+  }
+
+  boolean isPinned(CheckpointInfo info) {
+    return files.pinned(info.id());
   }
 
   /** Returns whether a checkpoint has no pin, and the archive has a newer one of its job. */
@@ -233,12 +242,12 @@ final class ArchiveUploader {
     return uploaded(info);
   }
 
-  private Outcome uploaded(CheckpointInfo info) {
+  private Outcome uploaded(CheckpointInfo info) throws IOException {
     CheckpointId id = info.id();
     nextDeletionNanos.remove(Retention.jobOf(info));
     files.markArchived(id);
     files.pinOf(id).ifPresent(holder -> pins.changed(id, holder));
-    return Outcome.ARCHIVED;
+    return archived.lacksRows(info) ? Outcome.WITHOUT_ROWS : Outcome.ARCHIVED;
   }
 
   /** Deletes unfinished uploads, and a checkpoint if that has not helped the last attempt. */
@@ -253,17 +262,28 @@ final class ArchiveUploader {
       archive.deleteUnfinishedExcept(refused.id());
       if (due != null && now - due >= 0) {
         nextDeletionNanos.put(job, now + QUOTA_LAG_NANOS);
-        archived.deleteOldest(job, files::pinned, pins::isPinned);
+        Optional<CheckpointId> whole = newestWithRows(refused);
+        archived.deleteOldest(
+            job, files::pinned, id -> whole.equals(Optional.of(id)) || pins.isPinned(id));
       }
     } catch (IOException e) {
       log.warn("cannot free space in the full checkpoint archive reason={}", e.toString());
     }
   }
 
+  /** The checkpoint from which the job of {@code info} can resume, if newer ones lack rows. */
+  private Optional<CheckpointId> newestWithRows(CheckpointInfo info) throws IOException {
+    return ArchiveRowIndex.snapshotOf(info).isEmpty()
+        ? Optional.empty()
+        : archived.newestWithRows(Retention.jobOf(info));
+  }
+
   /** Deletes the checkpoints that {@code uploaded} replaces, and abandoned uploads. */
   Void deleteOld(CheckpointInfo uploaded) throws IOException {
     try {
-      archived.deleteOld(uploaded, files::pinned, pins::isPinned);
+      Optional<CheckpointId> whole = newestWithRows(uploaded);
+      archived.deleteOld(
+          uploaded, id -> files.pinned(id) || whole.equals(Optional.of(id)), pins::isPinned);
     } finally {
       archive.deleteUnfinished();
     }

@@ -146,8 +146,9 @@ public interface CheckpointStore extends Lifecycle {
    * another writer used its id.
    *
    * <p>A checkpoint of a job with embedding tables is uploaded with its rows, by a node that has
-   * the tables open. The call is refused once this node has failed to read those rows for a minute.
-   * A checkpoint that release 0.4.0 has archived stays without rows, and fails no call.
+   * the tables open; other nodes wait for that upload. If the rows are unavailable for a minute,
+   * the checkpoint is archived without them. The call is refused for such a checkpoint, and for one
+   * that release 0.4.0 has archived: delete it in the archive, and call again.
    */
   CompletableFuture<Void> whenArchived();
 

@@ -143,6 +143,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       host.ownLast(shared.follow());
     } else {
       store.shareRetention = shared.publish();
+      if (archive.isPresent()) {
+        host.own(ClosingStage.NOTICE.add(cluster.environment(), store::announceClosing));
+      }
       host.own(ClosingStage.HANDOFFS.add(cluster.environment(), store::handOff));
       CatalogAccess catalog = CatalogAccess.of(cluster);
       store.offerToJobs(
@@ -177,6 +180,11 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   private static StoreHost hostOf(Environment environment, CheckpointOptions options) {
     return new StoreHost(environment, "checkpoints", options.name(), options.directory());
+  }
+
+  private CompletableFuture<Void> announceClosing() {
+    scope.finish(archiver.orElseThrow()::beginClosing);
+    return CompletableFuture.allOf();
   }
 
   /** Secures the last checkpoints of a closing node on another node, and in the archive. */

@@ -57,6 +57,11 @@ public final class JobStoreRegistry {
     return entries.stream().filter(entry -> entry.name.equals(name)).findFirst();
   }
 
+  /** The archives of all open stores. */
+  public List<TableRowRegistry.Archive> archives() {
+    return entries.stream().flatMap(entry -> entry.archive.stream()).toList();
+  }
+
   public Optional<Entry> entryOf(Lifecycle store) {
     return entries.stream().filter(entry -> entry.store.equals(store)).findFirst();
   }

@@ -42,10 +42,11 @@ import java.util.function.Supplier;
  * or the number of slots. Imports and exports continue when nodes fail, join or leave.
  *
  * <p>If the checkpoint store has an archive, it uploads the rows and their optimizer's state with
- * each checkpoint. Keep the tables open on all nodes until {@link CheckpointStore#whenArchived} has
- * completed. A master, or {@link #serve}, restores missing rows from the archive: at once if the
- * nodes have none, and otherwise after the step timeout. The nodes need room for twice their rows
- * meanwhile. If the archive lacks the rows too, the master fails after the step timeout.
+ * each checkpoint. A closing cluster keeps its tables open for these uploads. Close the tables
+ * yourself only after {@link CheckpointStore#whenArchived} has completed on the master's node. A
+ * master, or {@link #serve}, restores missing rows from the archive: at once if the nodes have
+ * none, and otherwise after the step timeout. The nodes need room for twice their rows meanwhile.
+ * If the archive lacks the rows too, the master fails after the step timeout.
  */
 public final class ParameterStore implements Lifecycle {
   private final ParameterNode node;
@@ -94,8 +95,7 @@ public final class ParameterStore implements Lifecycle {
    * Leads the tables in {@code term}: assigns the rows to nodes from now on.
    *
    * @param term the term of the master
-   * @param checkpoints the store for the state of the job; the caller closes it. Rows are restored
-   *     from its archive only if {@code CheckpointStore.open} has returned this instance
+   * @param checkpoints the store for the state of the job; the caller closes it
    * @return the checkpoints for the {@code TrainingMaster}, which name the corresponding rows. The
    *     master begins once all rows are restored from the newest checkpoint
    */

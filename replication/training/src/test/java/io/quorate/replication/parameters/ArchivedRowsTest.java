@@ -11,6 +11,8 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.training.MemoryBucket;
 import io.quorate.replication.training.SyncPolicy;
 import java.io.ByteArrayOutputStream;
@@ -19,6 +21,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeAll;
@@ -210,17 +213,85 @@ class ArchivedRowsTest {
   }
 
   @Test
-  void a_checkpoint_whose_rows_are_lost_is_not_published_and_fails_the_wait() {
+  void a_checkpoint_whose_rows_are_away_keeps_its_dense_part_and_fails_the_wait_with_the_remedy() {
     try (SimulatedTables job = start(3, 3, 10)) {
       runUntilUpload(job);
       job.finish();
-      job.nodes.subList(0, 2).forEach(SimNode::wipe);
+      job.nodes.subList(0, 2).forEach(SimNode::kill);
 
       assertThatThrownBy(() -> archive(job))
           .cause()
           .isInstanceOf(RefusedException.class)
-          .hasMessageContaining("cannot be archived without the rows of its tables");
-      assertThat(bucket.list()).isEmpty();
+          .hasMessageContainingAll("without the rows", "do not have all rows", "delete this");
+      assertThat(bucket.list()).hasSize(1);
+
+      job.nodes.subList(0, 2).forEach(SimNode::restart);
+      assertThatThrownBy(() -> archive(job)).hasMessageContaining("without the rows");
+      bucket.list().forEach(bucket::delete);
+      archive(job);
+    }
+
+    assertResumesFrom(10, 3);
+  }
+
+  @Test
+  void checkpoints_without_rows_do_not_displace_the_newest_one_with_rows() {
+    try (SimulatedTables job = start(3, 3, STEPS)) {
+      job.finish();
+      archive(job);
+      CheckpointInfo whole = job.sim.await(job.checkpoints.latest(), LIMIT).orElseThrow();
+      job.nodes.forEach(SimNode::kill);
+      for (int save = 1; save <= 4; save++) {
+        Map<String, ShardSource> shards = Map.of("dense", ShardSource.of(new byte[1]));
+        job.sim.await(
+            job.checkpoints.save(STEPS + save, whole.metadata(), shards, SaveProgress.NONE), LIMIT);
+        assertThatThrownBy(() -> archive(job)).hasMessageContaining("without the rows");
+      }
+      job.sim.run(Duration.ofSeconds(1));
+
+      assertThat(bucket.list()).contains(whole.id()).hasSize(4);
+    }
+  }
+
+  @Test
+  void servers_load_the_rows_of_each_new_cluster_and_keep_only_the_last_copy() {
+    try (SimulatedTables servers = start(9, 2, STEPS)) {
+      servers.master.wipe();
+      servers.servesOnly = true;
+      for (int night = 1; night <= 3; night++) {
+        bucket.list().forEach(bucket::delete);
+        try (SimulatedTables job = start(night, 3, STEPS)) {
+          job.finish();
+          archive(job);
+        }
+        List<String> read = new ArrayList<>();
+        bucket.beforeRead = read::add;
+        servers.master.restart();
+        servers.sim.await(servers.served, LIMIT);
+        servers.sim.run(Duration.ofSeconds(1));
+        servers.master.wipe();
+
+        assertThat(read).as("night " + night).contains(FIRST_ROWS);
+      }
+      assertThat(servers.nodes.getFirst().disk().paths())
+          .filteredOn(path -> path.contains("/cut-"))
+          .hasSize(1);
+    }
+  }
+
+  @Test
+  void a_restore_is_repeated_throughout_an_outage_below_the_step_timeout() {
+    trainAndArchive(20);
+    try (SimulatedTables job = start(2, 3, STEPS)) {
+      long endNanos = job.sim.nowNanos() + Duration.ofSeconds(50).toNanos();
+      bucket.beforeRead =
+          name -> {
+            if (name.equals(FIRST_ROWS) && job.sim.nowNanos() < endNanos) {
+              throw new IllegalStateException("503 Slow Down");
+            }
+          };
+
+      assertThat(failureOf(job)).isEmpty();
     }
   }
 
@@ -316,7 +387,21 @@ class ArchivedRowsTest {
     bucket.shards.forEach((key, bytes) -> bytes[0] += (byte) (key.contains(FIRST_ROWS) ? 1 : 0));
 
     try (SimulatedTables job = start(2, 2, STEPS)) {
+      List<String> read = new ArrayList<>();
+      bucket.beforeRead = read::add;
+
       assertThat(failureOf(job)).contains(FIRST_ROWS, "is damaged", "delete this checkpoint");
+      assertThat(read).filteredOn(FIRST_ROWS::equals).hasSize(2);
+      for (SimNode<?> node : job.nodes) {
+        var storage = node.environment().storage();
+        for (String path : node.disk().paths()) {
+          if (path.contains("from-master")) {
+            try (StorageFile file = storage.openToRead(path)) {
+              assertThat(file.size()).isZero();
+            }
+          }
+        }
+      }
     }
   }
 
@@ -337,6 +422,7 @@ class ArchivedRowsTest {
       // That release uploaded the manifests of the node, and no rows.
       bucket.shards.keySet().removeIf(key -> key.contains("quorate-rows"));
       bucket.manifests.replaceAll((id, _) -> localManifest(job, id));
+      assertThatThrownBy(() -> archive(job)).hasMessageContainingAll("0.4.0", "delete this");
       try (SimulatedTables empty = start(2, 3, STEPS)) {
         assertThat(failureOf(empty)).contains("cannot be restored", "start the nodes that have");
       }

@@ -4,9 +4,12 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.future.AsyncStepLoops;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.RangeCopy;
+import io.quorate.core.storage.StorageException;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.cluster.TableRowRegistry;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.SnapshotId;
@@ -21,7 +24,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
@@ -35,23 +37,35 @@ import org.slf4j.LoggerFactory;
 final class ArchivedRowRestore {
   private static final Logger log = LoggerFactory.getLogger(ArchivedRowRestore.class);
 
+  /**
+   * The tables that receive the rows.
+   *
+   * @param servers the number of nodes that the rows need
+   */
+  record Tables(ParameterJobSettings job, Scope scope, SnapshotChannel channel, int servers) {}
+
   private final ParameterJobSettings job;
   private final Scope scope;
   private final SnapshotChannel channel;
+  private final int servers;
+  private final CheckpointInfo checkpoint;
   private final SnapshotId snapshot;
-  private final Supplier<CompletableFuture<Optional<TableRowRegistry.Parts>>> archive;
+  private final List<TableRowRegistry.Archive> archives;
 
+  /** Prepares the restore from the first of {@code archives} that has the rows. */
   ArchivedRowRestore(
-      ParameterJobSettings job,
-      Scope scope,
-      SnapshotChannel channel,
-      SnapshotId snapshot,
-      Supplier<CompletableFuture<Optional<TableRowRegistry.Parts>>> archive) {
-    this.job = job;
-    this.scope = scope;
-    this.channel = channel;
-    this.snapshot = snapshot;
-    this.archive = archive;
+      Tables tables, CheckpointInfo checkpoint, List<TableRowRegistry.Archive> archives) {
+    this.job = tables.job;
+    this.scope = tables.scope;
+    this.channel = tables.channel;
+    this.servers = tables.servers;
+    this.checkpoint = checkpoint;
+    this.snapshot = JointCheckpointStore.snapshotOf(checkpoint, job.name);
+    this.archives = archives;
+  }
+
+  int servers() {
+    return servers;
   }
 
   /**
@@ -65,16 +79,49 @@ final class ArchivedRowRestore {
     List<Receiver> receivers =
         slots.entrySet().stream().map(its -> new Receiver(its.getKey(), its.getValue())).toList();
     return scope.call(() ->
-        archive
-            .get()
+        find(0)
             .thenComposeAsync(
                 found ->
                     found.isEmpty()
                         ? CompletableFuture.completedFuture(false)
                         : channel
-                            .inTurn(() -> restore(found.get(), receivers, isWanted))
+                            .inTurn(() ->
+                                restore(found.get(), receivers, isWanted)
+                                    .exceptionallyComposeAsync(
+                                        failure -> discard(receivers, failure), scope))
                             .thenApply(_ -> true),
-                scope));
+                scope)
+            .exceptionallyCompose(failure -> CompletableFuture.failedFuture(judged(failure))));
+  }
+
+  private CompletableFuture<Optional<TableRowRegistry.Parts>> find(int index) {
+    return index == archives.size()
+        ? CompletableFuture.completedFuture(Optional.empty())
+        : archives
+            .get(index)
+            .open(checkpoint.id().toString(), checkpoint.metadata())
+            .thenCompose(found ->
+                found.isPresent() ? CompletableFuture.completedFuture(found) : find(index + 1));
+  }
+
+  /** Damage in the archive is final. The failures of nodes arrive as refusals. */
+  private Throwable judged(Throwable failure) {
+    return FailureInspector.cause(failure) instanceof StorageException storage
+            && storage.problem() == StorageException.Problem.DAMAGED
+        ? new TrainingException(
+            "the archived rows of the newest checkpoint, "
+                + checkpoint.id()
+                + ", cannot be restored: "
+                + storage.getMessage()
+                + "; delete this checkpoint to resume from the previous one")
+        : failure;
+  }
+
+  /** Empties the files of a failed restore on the nodes that answer. */
+  private CompletableFuture<Void> discard(List<Receiver> receivers, Throwable failure) {
+    return onAll(receivers, Receiver::truncate)
+        .handle((_, unreachable) -> failure)
+        .thenCompose(CompletableFuture::failedFuture);
   }
 
   private CompletableFuture<Void> restore(
@@ -166,6 +213,11 @@ final class ArchivedRowRestore {
             return CompletableFuture.completedFuture(
                 Arrays.copyOfRange(bytes, from, from + piece.bytes()));
           });
+    }
+
+    CompletableFuture<Void> truncate() {
+      sentBytes = 0;
+      return append(new byte[0]);
     }
 
     CompletableFuture<Void> finish() {

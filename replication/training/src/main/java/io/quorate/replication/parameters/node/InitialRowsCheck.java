@@ -23,7 +23,8 @@ import org.slf4j.LoggerFactory;
  * Owned by the leader's event loop.
  *
  * <p>If the nodes have some of the rows, the others are probably on nodes that are still starting.
- * The restore then begins only after the step timeout.
+ * The restore then begins only after the step timeout. A failed restore is repeated until the
+ * pauses add up to the step timeout, unless the archived rows are unusable.
  */
 final class InitialRowsCheck {
   private static final Logger log = LoggerFactory.getLogger(InitialRowsCheck.class);
@@ -35,7 +36,7 @@ final class InitialRowsCheck {
   private static final int TIMEOUTS_FOR_NODES = 20;
 
   /** The pause after a failed restore begins at one second, and doubles. */
-  private static final int MAX_RESTORES = 6;
+  private static final int MAX_DOUBLINGS = 4;
 
   private final ParameterJobSettings job;
   private final ParameterMessenger messenger;
@@ -56,11 +57,18 @@ final class InitialRowsCheck {
   private boolean asking;
   private Optional<String> outcome = Optional.empty();
 
-  /** Empty if no archive has the rows, or all attempts are used up. */
+  /** Empty if no archive has the rows, or the leader has closed. */
   private Optional<ArchivedRowRestore> restore = Optional.empty();
 
   private int restores;
+
+  /** The sum of the pauses after failed restores. */
+  private long pausedNanos;
+
   private boolean isRestoring;
+
+  /** True once the archive is known to lack the rows. */
+  private boolean isAbsent;
 
   /** The reason why the last restore has failed; empty if it has not. */
   private String restoreProblem = "";
@@ -156,7 +164,7 @@ final class InitialRowsCheck {
     // All nodes have the same options, so no other node could read such rows.
     boolean differs = described.values().stream().anyMatch(this::differs);
     if (restore.isPresent() && !differs) {
-      if (waitedNanos > nanosBeforeRestore()) {
+      if (waitedNanos > nanosBeforeRestore(restore.get())) {
         restoreRows(restore.get());
       }
     } else if (waitedNanos > (differs ? GATHERING_NANOS : timeoutNanos)) {
@@ -172,12 +180,16 @@ final class InitialRowsCheck {
     }
   }
 
-  private long nanosBeforeRestore() {
+  private long pauseNanos() {
+    return GATHERING_NANOS << Math.min(restores - 1, MAX_DOUBLINGS);
+  }
+
+  private long nanosBeforeRestore(ArchivedRowRestore archived) {
     if (!restoreProblem.isEmpty()) {
-      return GATHERING_NANOS << (restores - 1);
+      return pauseNanos();
     }
     boolean hasSome = described.values().stream().anyMatch(one -> !one.layout().isEmpty());
-    return hasSome ? timeoutNanos : GATHERING_NANOS;
+    return hasSome || present < archived.servers() ? timeoutNanos : GATHERING_NANOS;
   }
 
   private void restoreRows(ArchivedRowRestore archived) {
@@ -195,13 +207,22 @@ final class InitialRowsCheck {
     restoreProblem = failure == null ? "" : FailureInspector.reason(failure);
     if (failure instanceof TrainingException) {
       outcome = Optional.of(restoreProblem);
+    } else if (failure != null && pausedNanos > timeoutNanos) {
+      outcome =
+          Optional.of(
+              "the rows of the newest checkpoint, "
+                  + base
+                  + ", were not restored within the step timeout; check the archive and the"
+                  + " nodes' disks, and start again: "
+                  + restoreProblem);
     } else if (failure != null) {
+      pausedNanos += pauseNanos();
       log.warn("rows not restored from the archive job={} reason={}", job.name, restoreProblem);
     }
-    boolean isAbsent = failure == null && !hasRows;
+    isAbsent = failure == null && !hasRows;
     // The time of a restore does not count as a wait for nodes.
     waits = isAbsent;
-    if (isAbsent || restores == MAX_RESTORES) {
+    if (isAbsent) {
       restore = Optional.empty();
     }
   }
@@ -233,7 +254,9 @@ final class InitialRowsCheck {
       }
     });
     refused.values().forEach(reason -> reasons.append("; ").append(reason));
-    if (!restoreProblem.isEmpty()) {
+    if (isAbsent) {
+      reasons.append("; the archive does not have these rows");
+    } else if (!restoreProblem.isEmpty()) {
       reasons.append("; the restore from the archive has failed: ").append(restoreProblem);
     }
     return reasons.toString();

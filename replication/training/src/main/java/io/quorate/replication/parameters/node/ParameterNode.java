@@ -88,6 +88,7 @@ public final class ParameterNode {
   private final RowClient client;
   private final Optional<RowServerDriver> host;
   private final TableOperations operations;
+  private final PeerUploadMonitor uploads;
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
 
   /** Empty unless the tables were opened on a cluster. */
@@ -139,6 +140,8 @@ public final class ParameterNode {
                     options.memoryBytes()));
     this.operations =
         new TableOperations(environment, job.name, events, loop, plans, host, options.copies());
+    this.uploads =
+        new PeerUploadMonitor(environment.self(), loop, operations.channel(), operations::holders);
     this.agreed =
         Optional.of(leader)
             .filter(AgreedTableLeader.class::isInstance)
@@ -157,6 +160,10 @@ public final class ParameterNode {
     } else {
       node.registrations.add(leader.follow(node.loop));
       node.standBy(cluster, leader);
+      if (node.host.isPresent()) {
+        node.registrations.add(
+            ClosingStage.HANDOFFS.add(node.environment, node.uploads::whenRowsAreSpare));
+      }
       new TableShape(options.directory(), node.job.layout())
           .shared()
           .publish(cluster, TableShape.valueName(training.job()), node.loop);
@@ -242,7 +249,7 @@ public final class ParameterNode {
         Admin.of(environment).register("tables", node.job.name, node.operations));
     SnapshotGatherer rows =
         new SnapshotGatherer(node.loop, node.operations.channel(), node.operations::holders);
-    node.registrations.add(TableRowRegistry.of(environment).add(node.job.name, rows));
+    node.registrations.add(TableRowRegistry.of(environment).add(node.job.name, rows, node.uploads));
     node.ended.whenComplete((done, never) -> {
       ending.close();
       claim.end().close();
@@ -258,7 +265,10 @@ public final class ParameterNode {
   private CheckpointStore lead(long term, CheckpointStore checkpoints, boolean trains) {
     ArgumentBounds.requireRange("term", term, 0, MAX_TERM);
     plans.markUsed();
-    SlotLeaderDriver leader = newLeader(term, trains, options.servers());
+    // An archive carries the names of snapshots to other clusters, which may count the same terms.
+    // The tokens of elections contain the time already, and are larger.
+    long leastTerm = archivesOf(checkpoints).isEmpty() ? 0 : environment.clock().wallMillis();
+    SlotLeaderDriver leader = newLeader(Math.max(term, leastTerm), trains, options.servers());
     Runnable takeOver = () -> leadership.takeOver(leader, term, trains);
     // In a cluster, the present leader keeps serving until the new master has claimed its job.
     if (agreed.isEmpty() || !trains) {
@@ -278,16 +288,20 @@ public final class ParameterNode {
   /** Prepares the restore of the rows of {@code checkpoint}; empty if the store has no archive. */
   private Optional<ArchivedRowRestore> archivedRows(
       CheckpointStore store, CheckpointInfo checkpoint) {
-    return JobStoreRegistry.of(environment)
+    ArchivedRowRestore.Tables tables =
+        new ArchivedRowRestore.Tables(job, loop, operations.channel(), options.servers());
+    return Optional.of(archivesOf(store))
+        .filter(archives -> !archives.isEmpty())
+        .map(archives -> new ArchivedRowRestore(tables, checkpoint, archives));
+  }
+
+  /** The archive of {@code store}. An application's wrapper may hide any store of this node. */
+  private List<TableRowRegistry.Archive> archivesOf(CheckpointStore store) {
+    JobStoreRegistry stores = JobStoreRegistry.of(environment);
+    return stores
         .entryOf(store)
-        .flatMap(JobStoreRegistry.Entry::archive)
-        .map(archive ->
-            new ArchivedRowRestore(
-                job,
-                loop,
-                operations.channel(),
-                JointCheckpointStore.snapshotOf(checkpoint, job.name),
-                () -> archive.open(checkpoint.id().toString())));
+        .map(entry -> entry.archive().stream().toList())
+        .orElseGet(stores::archives);
   }
 
   private SlotLeaderDriver newLeader(long term, boolean trains, int servers) {

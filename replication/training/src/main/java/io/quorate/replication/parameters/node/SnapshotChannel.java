@@ -7,6 +7,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.future.FailureInspector;
+import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.PeerChannel;
 import io.quorate.core.remote.RangeCopy;
@@ -15,6 +16,10 @@ import io.quorate.core.storage.StorageFile;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.KeyValueConverter;
+import io.quorate.replication.cluster.JobStoreRegistry;
+import io.quorate.replication.cluster.TableRowRegistry.Backlog;
+import io.quorate.replication.cluster.TableRowRegistry.Claim;
+import io.quorate.replication.cluster.TableRowRegistry.Upload;
 import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.node.SnapshotPartLayout.Segment;
 import io.quorate.replication.parameters.rows.SnapshotContents;
@@ -22,6 +27,7 @@ import io.quorate.replication.parameters.rows.SnapshotMerge;
 import io.quorate.replication.parameters.rows.SnapshotSlotReader;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -47,6 +53,8 @@ import java.util.stream.IntStream;
  * Merge (3): count of the files (varint), then the slots to take (a set of bits) to the end
  * Contents (4): nothing more. Answered by {@link SnapshotContents}, or by nothing during the scan
  * Read (5): slot, offset, length (varints). Answered by these bytes of the slot
+ * Backlog (6): nothing more, and the cut is ignored. Answered by one byte, whether the receiver is
+ *     closing, and then to the end the cut (text) and the claim (1 byte) of each of its uploads
  * </pre>
  */
 final class SnapshotChannel implements Handler, AutoCloseable {
@@ -57,6 +65,7 @@ final class SnapshotChannel implements Handler, AutoCloseable {
   private static final int MERGE = 3;
   private static final int CONTENTS = 4;
   private static final int READ = 5;
+  private static final int BACKLOG = 6;
   private static final int MAX_FILES = 1 << 20;
   private static final int MAX_SLOT = (1 << 16) - 1;
 
@@ -65,6 +74,9 @@ final class SnapshotChannel implements Handler, AutoCloseable {
 
   /** Short, since a node that is down delays each upload by this time. */
   private static final Duration CONTENTS_TIMEOUT = Duration.ofSeconds(10);
+
+  /** Short, since a node that is down delays each closing node by this time. */
+  private static final Duration BACKLOG_TIMEOUT = Duration.ofSeconds(5);
 
   /** The receiver reads and writes its whole part of the snapshot. */
   private static final Duration MERGE_TIMEOUT = Duration.ofHours(1);
@@ -161,6 +173,33 @@ final class SnapshotChannel implements Handler, AutoCloseable {
             answer.length == 0 ? Optional.empty() : Optional.of(SnapshotContents.decode(answer)));
   }
 
+  /** The uploads of this job's rows on {@code node}. */
+  CompletableFuture<Backlog> backlogOn(NodeId node) {
+    return ask(node, question(BACKLOG, SnapshotId.BEGIN), BACKLOG_TIMEOUT)
+        .thenApply(SnapshotChannel::decodeBacklog);
+  }
+
+  static Backlog decodeBacklog(byte[] bytes) {
+    ByteReader in = new ByteReader(bytes);
+    boolean isClosing = in.bool();
+    List<Upload> uploads = new ArrayList<>();
+    while (in.remaining() > 0) {
+      String snapshot = SnapshotId.parse(in.text()).toString();
+      uploads.add(
+          new Upload(snapshot, Claim.values()[in.varint(Claim.IS_SENDING.ordinal(), "claim")]));
+    }
+    return new Backlog(uploads, isClosing);
+  }
+
+  /** Encodes the backlogs of all stores of a node as one. */
+  static byte[] encodeBacklogs(List<Backlog> backlogs) {
+    ByteWriter out = new ByteWriter().bool(backlogs.stream().anyMatch(Backlog::isClosing));
+    for (Backlog backlog : backlogs) {
+      backlog.uploads().forEach(its -> out.text(its.snapshot()).varint(its.claim().ordinal()));
+    }
+    return out.toByteArray();
+  }
+
   /** Reads {@code segments} into {@code part}, after {@link #contentsOn}. Verifies nothing. */
   CompletableFuture<Void> read(
       NodeId node, SnapshotId snapshot, List<Segment> segments, byte[] part) {
@@ -229,6 +268,13 @@ final class SnapshotChannel implements Handler, AutoCloseable {
     int kind = in.uint8();
     if (version != versionOf(kind)) {
       throw in.malformed("request for snapshots of version " + version + " and kind " + kind);
+    }
+    if (kind == BACKLOG) {
+      return FutureCombinators.values(
+              JobStoreRegistry.of(environment).archives().stream()
+                  .map(archive -> archive.backlogOf(job))
+                  .toList())
+          .thenApply(SnapshotChannel::encodeBacklogs);
     }
     RowServerDriver driver =
         host.orElseThrow(() -> new RefusedException(environment.self() + " keeps no rows"));

@@ -53,19 +53,19 @@ final class SnapshotGatherer implements TableRowRegistry.Source {
   }
 
   @Override
-  public CompletableFuture<TableRowRegistry.Parts> open(String snapshot) {
+  public CompletableFuture<TableRowRegistry.Parts> open(String snapshot, Runnable onProgress) {
     SnapshotId id = SnapshotId.parse(snapshot);
-    return scope.call(() -> holders.get().thenCompose(nodes -> survey(id, nodes)));
+    return scope.call(() -> holders.get().thenCompose(nodes -> survey(id, nodes, onProgress)));
   }
 
   private CompletableFuture<TableRowRegistry.Parts> survey(
-      SnapshotId snapshot, Collection<NodeId> nodes) {
+      SnapshotId snapshot, Collection<NodeId> nodes, Runnable onProgress) {
     SortedMap<NodeId, SnapshotContents> found = new TreeMap<>();
     SortedMap<NodeId, String> problems = new TreeMap<>();
     List<CompletableFuture<?>> answers = new ArrayList<>();
     for (NodeId node : nodes) {
       CompletableFuture<SnapshotContents> answer = new CompletableFuture<>();
-      poll(node, snapshot, answer);
+      poll(node, snapshot, onProgress, answer);
       answers.add(
           answer.handle((contents, failure) ->
               failure == null
@@ -75,14 +75,20 @@ final class SnapshotGatherer implements TableRowRegistry.Source {
     return FutureCombinators.all(answers).thenApply(_ -> choose(snapshot, found, problems));
   }
 
-  private void poll(NodeId node, SnapshotId snapshot, CompletableFuture<SnapshotContents> answer) {
+  private void poll(
+      NodeId node,
+      SnapshotId snapshot,
+      Runnable onProgress,
+      CompletableFuture<SnapshotContents> answer) {
     FutureCombinators.onSuccess(
         FutureCombinators.begun(() -> channel.contentsOn(node, snapshot)),
         answer,
-        contents ->
-            contents.ifPresentOrElse(
-                answer::complete,
-                () -> scope.later(POLL_NANOS, () -> poll(node, snapshot, answer))));
+        contents -> {
+          onProgress.run();
+          contents.ifPresentOrElse(
+              answer::complete,
+              () -> scope.later(POLL_NANOS, () -> poll(node, snapshot, onProgress, answer)));
+        });
   }
 
   /** The same answers give the same parts, so that a repeated upload can resume. */

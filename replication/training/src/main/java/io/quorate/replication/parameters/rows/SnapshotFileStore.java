@@ -42,7 +42,8 @@ import org.slf4j.LoggerFactory;
  * run or a newer release. {@link #describe} returns the reason.
  *
  * <p>A run is identified by the term in which it began. An empty file {@code run-TERM-has-CUT}
- * records the run of each snapshot, so that a run deletes only its own snapshots.
+ * records the run of each snapshot, so that a run deletes only its own snapshots. A snapshot that
+ * was restored from an archive has no placement, and the run of a later restore deletes it too.
  *
  * <p>Release 0.1 stored the snapshots of all jobs in the parent directory. They are read from
  * there, and moved here once a checkpoint of the job names them.
@@ -355,7 +356,8 @@ final class SnapshotFileStore {
   }
 
   /**
-   * Deletes the snapshots of this run that no checkpoint needs any more. Those of other runs stay.
+   * Deletes the snapshots of this run that no checkpoint needs any more. Those of other runs stay,
+   * except the copies of earlier restores.
    *
    * @param base the snapshot from which the run started in {@code term}
    * @param kept the snapshots in checkpoints
@@ -381,14 +383,24 @@ final class SnapshotFileStore {
           runs.containsKey(snapshot.id())
               ? runs.get(snapshot.id()) == run
               : terms.contains(snapshot.id().term()) && snapshot.path().equals(path(snapshot.id()));
-      if (own && !needed.contains(snapshot.id())) {
+      if (!needed.contains(snapshot.id()) && (own || isEarlierRestore(snapshot.id(), base))) {
         snapshots.remove(snapshot.id());
         storage.delete(snapshot.path());
-        if (runs.remove(snapshot.id()) != null) {
-          storage.delete(note(run, snapshot.id()));
-        }
+        Optional.ofNullable(runs.remove(snapshot.id()))
+            .ifPresent(itsRun -> storage.delete(note(itsRun, snapshot.id())));
       }
     }
+  }
+
+  /** Returns whether both snapshots came from an archive, and no snapshot builds on {@code id}. */
+  private boolean isEarlierRestore(SnapshotId id, SnapshotId base) {
+    return isRestored(id)
+        && isRestored(base)
+        && snapshots.values().stream().noneMatch(its -> its.before().equals(Optional.of(id)));
+  }
+
+  private boolean isRestored(SnapshotId id) {
+    return snapshots.containsKey(id) && snapshots.get(id).placement().length == 0;
   }
 
   /**

@@ -12,6 +12,9 @@ import io.quorate.core.sim.SimCluster;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.replication.cluster.TableRowRegistry.Backlog;
+import io.quorate.replication.cluster.TableRowRegistry.Claim;
+import io.quorate.replication.cluster.TableRowRegistry.Upload;
 import io.quorate.replication.parameters.core.RowLayout;
 import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.node.SnapshotPartLayout.Segment;
@@ -24,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -102,8 +106,22 @@ class SnapshotChannelTest {
         new SnapshotGatherer(
             sender.scope, sender.channel, () -> CompletableFuture.completedFuture(List.of(OLD)));
 
-    assertThatThrownBy(() -> call(_ -> gatherer.open("1-2-0")))
+    assertThatThrownBy(() -> call(_ -> gatherer.open("1-2-0", () -> {})))
         .hasMessageContainingAll("upgrade the nodes", "old=", "unknown version");
+  }
+
+  @Test
+  void a_backlog_and_its_request_have_their_golden_bytes() {
+    Backlog backlog =
+        new Backlog(Stream.of(Claim.values()).map(its -> new Upload("1-2-0", its)).toList(), true);
+    String golden = "01" + CUT_BYTES + "00" + CUT_BYTES + "01" + CUT_BYTES + "02";
+    assertThatThrownBy(() -> call(channel -> channel.backlogOn(OLD)));
+
+    assertThat(received).containsExactly("0206" + "05302d302d30");
+    assertThat(SnapshotChannel.encodeBacklogs(List.of(backlog)))
+        .asHexString()
+        .isEqualToIgnoringCase(golden);
+    assertThat(SnapshotChannel.decodeBacklog(HexFormat.of().parseHex(golden))).isEqualTo(backlog);
   }
 
   @Test

@@ -150,6 +150,20 @@ class SnapshotFileStoreTest {
   }
 
   @Test
+  void a_restore_replaces_earlier_restores_except_the_base_of_another_cut() {
+    SnapshotId unused = new SnapshotId(2, 10, 0);
+    SnapshotId newest = new SnapshotId(3, 10, 0);
+    List.of(FIRST, unused, newest).forEach(id -> write(JOB, id, Optional.empty()));
+    SnapshotFileStore.Writer trained = open(JOB).write(SECOND, Optional.of(FIRST), new byte[1]);
+    trained.end();
+    trained.makeDurable();
+
+    open(JOB).keep(newest, List.of(newest), newest, 4);
+
+    assertThat(ids(open(JOB))).containsExactly(FIRST, SECOND, newest);
+  }
+
+  @Test
   void cuts_of_release_0_1_move_to_the_job_whose_checkpoint_names_them() {
     write(JOB, FIRST, Optional.empty());
     write(JOB, SECOND, Optional.of(FIRST));
