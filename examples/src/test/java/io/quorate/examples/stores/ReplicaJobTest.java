@@ -418,7 +418,9 @@ class ReplicaJobTest {
 
       assertThat(job.checkpoints).hasSizeGreaterThan(2).endsWith(150L);
       assertThat(job.checkpoints.get(0)).isBetween(14L, 16L);
-      assertThat(job.checkpoints.get(1) - job.checkpoints.get(0)).isGreaterThan(33);
+      // One slow save might be a stall, so only the second lengthens the pause.
+      assertThat(job.checkpoints.get(1) - job.checkpoints.get(0)).isBetween(15L, 17L);
+      assertThat(job.checkpoints.get(2) - job.checkpoints.get(1)).isGreaterThan(33);
       assertThat(job.models.stream().map(TrainingModel::step).toList()).isEqualTo(job.checkpoints);
     }
   }
