@@ -30,16 +30,15 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-models</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-torch</artifactId>
+      <version>${project.version}</version>
+    </dependency>
     <!-- For the program alone. -->
     <dependency>
       <groupId>io.quorate</groupId>
       <artifactId>quorate-grpc</artifactId>
-      <version>${project.version}</version>
-      <optional>true</optional>
-    </dependency>
-    <dependency>
-      <groupId>io.quorate</groupId>
-      <artifactId>quorate-torch</artifactId>
       <version>${project.version}</version>
       <optional>true</optional>
     </dependency>
