@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.parameters.Lookup;
@@ -526,6 +527,139 @@ class ClusterTrainingTest {
           .filter(name -> !name.equals(master))
           .forEach(name -> fleet.node(name).stop());
       fleet.sim.runUntil(() -> fleet.running().size() == 1, Duration.ofMinutes(2));
+    }
+  }
+
+  /** Starts a job that does not end, and in which each upload of rows takes 40 s. */
+  private static Fleet<Node> endlessJob(MemoryBucket bucket, Duration stepTime) {
+    AtomicReference<Fleet<Node>> fleet = new AtomicReference<>();
+    BatchSource<Long> slow =
+        new BatchSource<>() {
+          @Override
+          public Long batch(long epoch, long step, int shard, int shards) {
+            fleet.get().sim.takeTime(stepTime);
+            return step;
+          }
+
+          @Override
+          public long stepsPerEpoch() {
+            return BATCHES.stepsPerEpoch();
+          }
+        };
+    Function<Cluster, Node> open =
+        cluster -> {
+          CheckpointStore store =
+              CheckpointStore.open(cluster, "ranker", CheckpointOptions.defaults(), bucket);
+          ParameterStore tables = ParameterStore.open(cluster, OPTIONS, TABLES);
+          TrainingJob job =
+              TrainingJob.open(
+                  cluster,
+                  OPTIONS,
+                  master(cluster).steps(100_000),
+                  TrainingWorker.staged(
+                          cluster.environment(), OPTIONS, tables.gradients(ROWS), slow)
+                      .parameters(1),
+                  term -> tables.lead(term, store));
+          return new Node(job, tables, store);
+        };
+    fleet.set(new Fleet<>(5, "a b c", open));
+    slowDownRows(fleet.get(), bucket);
+    return fleet.get();
+  }
+
+  private static void slowDownRows(Fleet<Node> fleet, MemoryBucket bucket) {
+    slowDown(fleet, bucket);
+    bucket.beforeWrite =
+        name -> fleet.sim.takeTime(Duration.ofMillis(name.contains("-rows-") ? 20_000 : 1));
+  }
+
+  private static Duration timeToClose(Fleet<Node> fleet, String name) {
+    long began = fleet.sim.nowNanos();
+    fleet.node(name).stop();
+    fleet.sim.runUntil(() -> !fleet.node(name).isRunning(), Fleet.LIMIT);
+    return Duration.ofNanos(fleet.sim.nowNanos() - began);
+  }
+
+  @Test
+  @Tag("slow")
+  void a_worker_of_a_running_job_closes_before_the_next_save_and_the_end_of_the_upload() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = endlessJob(bucket, Duration.ofSeconds(2))) {
+      fleet.sim.runUntil(() -> !bucket.shards.isEmpty(), Fleet.LIMIT);
+      String worker = masterOf(fleet, Node::job).equals("a") ? "b" : "a";
+
+      assertThat(timeToClose(fleet, worker)).isLessThan(Duration.ofSeconds(10));
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_closing_master_archives_no_checkpoint_whose_rows_its_successor_has_deleted() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = endlessJob(bucket, Duration.ofMillis(200))) {
+      fleet.sim.runUntil(() -> !bucket.shards.isEmpty(), Fleet.LIMIT);
+      // The upload then ends after the deletion of the last rows, and before that of their model.
+      fleet.run(37);
+      timeToClose(fleet, masterOf(fleet, Node::job));
+
+      assertThat(bucket.list())
+          .isNotEmpty()
+          .allMatch(id ->
+              bucket.shards.keySet().stream()
+                  .anyMatch(key -> key.startsWith(id + "/quorate-rows/")));
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void closing_nodes_keep_their_rows_during_a_pause_of_the_master() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      slowDownRows(fleet, bucket);
+      String master = masterOf(fleet, Node::job);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).job.model()));
+      fleet.running().forEach(name -> fleet.node(name).stop());
+      fleet.run(3);
+      fleet.node(master).pause(Duration.ofSeconds(7));
+      fleet.sim.runUntil(() -> fleet.running().isEmpty(), Fleet.LIMIT);
+    }
+
+    assertHasLastRows(bucket);
+  }
+
+  @Test
+  @Tag("slow")
+  void a_closing_master_archives_the_dense_parts_of_a_pinned_and_of_the_last_checkpoint() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      slowDownRows(fleet, bucket);
+      CheckpointStore store = fleet.on(masterOf(fleet, Node::job)).checkpoints;
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).job.model()));
+      List<CheckpointId> ids = fleet.await(store.list()).stream().map(CheckpointInfo::id).toList();
+      fleet.await(store.pin(ids.get(1), "release"));
+      fleet.run(30);
+      fleet.running().forEach(name -> fleet.on(name).tables.close());
+      stopAll(fleet);
+
+      assertThat(bucket.list()).contains(ids.get(0), ids.get(1));
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_node_closes_while_another_one_waits_for_the_rows_of_an_earlier_run() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c d e", cluster -> withArchive(cluster, bucket))) {
+      slowDownRows(fleet, bucket);
+      String master = masterOf(fleet, Node::job);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).job.model()));
+      List<String> others = fleet.running().stream().filter(name -> !name.equals(master)).toList();
+      fleet.running().forEach(name -> fleet.node(name).kill());
+      Stream.of(master, others.get(0), others.get(1)).forEach(name -> fleet.node(name).restart());
+      fleet.run(120);
+
+      assertThat(bucket.list()).isEmpty();
+      assertThat(timeToClose(fleet, others.get(0))).isLessThan(Duration.ofMinutes(2));
     }
   }
 

@@ -19,9 +19,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
@@ -37,10 +39,12 @@ import java.util.stream.IntStream;
  * access to the archive. Of the nodes that want a checkpoint archived, only one sends its rows.
  *
  * <p>If the rows stay unavailable, the checkpoint is archived without them, so that its dense part
- * outlasts the disks. This is final, since an archive never replaces a manifest.
+ * outlasts the disks. This is final, since an archive never replaces a manifest, and so only a
+ * process in which the job has saved does it. After a restart, the rows may be on nodes that start
+ * later.
  *
- * <p>The methods of {@link TableRowRegistry.Archive} and {@link #steps} are thread-safe. The others
- * belong to the event loop.
+ * <p>The methods of {@link TableRowRegistry.Archive}, {@link #steps} and {@link #isInUse} are
+ * thread-safe. The others belong to the event loop.
  */
 final class ArchiveRowTransfer implements TableRowRegistry.Archive {
   /** The nodes have not delivered the rows of a checkpoint. A later attempt may succeed. */
@@ -82,6 +86,9 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
   /** By job, so that frequent saves do not restart the time. Ends with a whole checkpoint. */
   private final Map<String, Outage> outages = new TreeMap<>();
 
+  /** The jobs that have saved in this process. */
+  private final Set<String> savedJobs = new ConcurrentSkipListSet<>();
+
   /** The checkpoint whose rows this node is sending. */
   private Optional<CheckpointId> sending = Optional.empty();
 
@@ -117,6 +124,19 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
     isClosing = true;
   }
 
+  void saved(String job) {
+    savedJobs.add(job);
+  }
+
+  boolean hasSaved(String job) {
+    return savedJobs.contains(job);
+  }
+
+  /** Returns whether {@code job} has saved in this process, or its tables are open here. */
+  boolean isInUse(String job) {
+    return hasSaved(job) || tables.tablesOf(job).isPresent();
+  }
+
   /** Returns whether another node has saved {@code info}, and its tables are not open here. */
   boolean isLeftToOthers(CheckpointInfo info) {
     return ArchiveRowIndex.snapshotOf(info).isPresent()
@@ -136,8 +156,18 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
     return outageOf(info).map(Outage::attempts).orElse(0);
   }
 
+  /** Returns whether {@code info} waits for overdue rows, and is not archived without them. */
+  boolean isStuck(CheckpointInfo info) {
+    return isOverdue(info) && !mayOmitRows(info) && !sending.equals(Optional.of(info.id()));
+  }
+
+  /** A node without the tables cannot tell whether another node is uploading the rows. */
+  private boolean mayOmitRows(CheckpointInfo info) {
+    return hasSaved(Retention.jobOf(info)) && !isLeftToOthers(info);
+  }
+
   /** Returns whether the rows of the job of {@code info} have been unavailable for too long. */
-  boolean isOverdue(CheckpointInfo info) {
+  private boolean isOverdue(CheckpointInfo info) {
     return outageOf(info)
         .filter(its ->
             isClosing
@@ -257,12 +287,28 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
     if (!(FailureInspector.cause(failure) instanceof RowsUnavailableException unavailable)) {
       return CompletableFuture.failedFuture(failure);
     }
+    return rivalOf(info)
+        .thenCompose(rival ->
+            scope.<Boolean>blocking(
+                lanes.uploading, () -> rival == Rival.NEWER_SNAPSHOT && !uploads.isPinned(info)))
+        .thenComposeAsync(
+            hasSuccessor -> {
+              // A closing node does not wait for the upload of its successor.
+              Outcome yielded = isClosing ? Outcome.REPLACED : Outcome.DEFERRED;
+              return hasSuccessor
+                  ? CompletableFuture.completedFuture(yielded)
+                  : withoutSuccessor(info, unavailable);
+            },
+            scope::finish);
+  }
+
+  private CompletableFuture<Outcome> withoutSuccessor(
+      CheckpointInfo info, RowsUnavailableException unavailable) {
     outages.merge(
         Retention.jobOf(info),
         new Outage(scope.nowNanos(), 1, unavailable),
         (before, _) -> new Outage(before.sinceNanos, before.attempts + 1, unavailable));
-    // A node without the tables cannot tell whether another node is uploading the rows.
-    boolean omitsRows = isOverdue(info) && !isLeftToOthers(info);
+    boolean omitsRows = isOverdue(info) && mayOmitRows(info);
     return scope.blocking(
         lanes.uploading,
         () -> {

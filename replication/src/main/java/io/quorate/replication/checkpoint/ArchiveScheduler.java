@@ -17,7 +17,6 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
@@ -115,9 +114,6 @@ final class ArchiveScheduler {
   /** Returns whether the attempt for {@link #current} has stalled. */
   private BooleanSupplier isStalled = () -> false;
 
-  /** The jobs that have saved on this node. */
-  private final Set<String> savedJobs = new TreeSet<>();
-
   /** True from the notice that the node closes until the end of {@link #drain}. */
   private boolean isClosing;
 
@@ -142,8 +138,25 @@ final class ArchiveScheduler {
   /** A checkpoint for the archive, and the listener of its save. */
   private record Upload(CheckpointInfo info, SaveProgress progress) {}
 
-  /** A call of {@link #whenArchived}, and the entries of {@link #waiting} that it still needs. */
-  private record Waiter(NavigableMap<String, Upload> needed, CompletableFuture<Void> result) {}
+  /**
+   * A call of {@link #whenArchived}.
+   *
+   * @param needed the entries of {@link #waiting} that it still needs
+   * @param missingRows the failures of entries that lack rows, reported after all others have ended
+   */
+  private record Waiter(
+      NavigableMap<String, Upload> needed,
+      List<Throwable> missingRows,
+      CompletableFuture<Void> result) {
+    Waiter(NavigableMap<String, Upload> needed, CompletableFuture<Void> result) {
+      this(needed, new ArrayList<>(), result);
+    }
+
+    /** Removes the entries that have ended; returns whether there were any. */
+    boolean drop(BiPredicate<String, Upload> hasEnded) {
+      return needed.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
+    }
+  }
 
   /** Lists the archive, so that later saves on this node have larger ids. */
   ArchiveScheduler(
@@ -281,7 +294,10 @@ final class ArchiveScheduler {
     isComparisonDue = false;
     int served = uncompared.size();
     // One task, so that no upload ends between the list and the comparison.
-    watch("comparison", uploading, () -> uploads.missingIn(archived.newestFirst(), served > 0))
+    watch(
+            "comparison",
+            uploading,
+            () -> uploads.missingIn(archived.newestFirst(), served > 0, rows::isInUse))
         .whenComplete((missing, failure) -> {
           releaseSaves();
           if (failure == null) {
@@ -353,7 +369,7 @@ final class ArchiveScheduler {
   /** Uploads a checkpoint that is complete on this node. */
   void saved(CheckpointInfo info, SaveProgress progress) {
     Upload upload = new Upload(info, progress);
-    savedJobs.add(Retention.jobOf(info));
+    rows.saved(Retention.jobOf(info));
     // A comparison may have found the checkpoint on the disk first, without its listener.
     waiting.replaceAll((key, other) -> other.info.equals(info) ? upload : other);
     add(upload);
@@ -400,11 +416,13 @@ final class ArchiveScheduler {
     // A node that may only read the archive would wait for ever.
     boolean awaitsPins = !uploads.pins().isIdle() && refusedPins <= MAX_RESUMPTIONS;
     for (Waiter waiter : List.copyOf(waiters)) {
-      waiter.needed.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
+      waiter.drop(hasEnded);
       if (!waiter.needed.isEmpty() || deletions > 0 || awaitsPins) {
         continue;
       }
-      if (lost.isEmpty()) {
+      if (!waiter.missingRows.isEmpty()) {
+        waiter.result.completeExceptionally(waiter.missingRows.getFirst());
+      } else if (lost.isEmpty()) {
         waiter.result.complete(null);
       } else {
         waiter.result.completeExceptionally(
@@ -469,30 +487,30 @@ final class ArchiveScheduler {
   private void failed(Upload upload, boolean isNewest, Throwable cause) {
     log.warn("checkpoint not archived id={} reason={}", upload.info.id(), cause.toString());
     boolean lacksRows = cause instanceof ArchiveRowTransfer.RowsUnavailableException;
-    if (lacksRows && rows.isOverdue(upload.info) && rows.isLeftToOthers(upload.info)) {
-      failWaiters(upload.info, cause);
+    if (lacksRows && rows.isStuck(upload.info)) {
+      recordMissingRows(upload.info, cause);
+      settle((key, other) -> false);
     }
     int earlier = lacksRows ? rows.failedAttempts(upload.info) - 1 : failures++;
     scope.schedule(pauseNanos(earlier), () -> afterPause(upload, isNewest));
   }
 
-  /** Each later call of {@link #whenArchived} finds the manifest again, and fails too. */
+  /** Later calls of {@link #whenArchived} fail too while this is the newest of a job in use. */
   private void endedWithoutRows(CheckpointInfo info) {
     RefusedException failure = rows.withoutRows(info);
     log.error("checkpoint archived without rows reason={}", failure.getMessage());
-    failWaiters(info, failure);
+    recordMissingRows(info, failure);
     copyPins();
     deleteOld(info);
     remove(info);
   }
 
-  private void failWaiters(CheckpointInfo info, Throwable failure) {
-    List.copyOf(waiters).stream()
-        .filter(waiter ->
-            waiter.needed.entrySet().stream()
-                .anyMatch(entry -> endsWith(info).test(entry.getKey(), entry.getValue())))
-        .forEach(waiter -> waiter.result.completeExceptionally(failure));
-    waiters.removeIf(waiter -> waiter.result.isDone());
+  private void recordMissingRows(CheckpointInfo info, Throwable failure) {
+    for (Waiter waiter : waiters) {
+      if (waiter.drop(endsWith(info))) {
+        waiter.missingRows.add(failure);
+      }
+    }
   }
 
   /** Returns a check that is true while no upload has made progress for too long. */
@@ -510,11 +528,12 @@ final class ArchiveScheduler {
     }
     return new TableRowRegistry.Backlog(
         Stream.concat(waiting.values().stream(), Stream.ofNullable(isUploading ? current : null))
-            .filter(upload -> Retention.jobOf(upload.info).equals(job))
+            .filter(
+                upload -> Retention.jobOf(upload.info).equals(job) && !rows.isStuck(upload.info))
             .flatMap(upload -> rows.uploadOf(upload.info).stream())
             .distinct()
             .toList(),
-        isClosing && savedJobs.contains(job));
+        isClosing && rows.hasSaved(job));
   }
 
   /**

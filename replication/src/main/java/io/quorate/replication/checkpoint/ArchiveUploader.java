@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,7 +59,7 @@ final class ArchiveUploader {
     DEFERRED,
     /** The upload has failed, and another attempt would not help. */
     LOST,
-    /** The rows are not uploaded, since the archive has a newer checkpoint of the job. */
+    /** The rows are not uploaded, since a newer checkpoint of the job takes their place. */
     REPLACED
   }
 
@@ -83,8 +84,10 @@ final class ArchiveUploader {
    *
    * @param isRequested true if the user waits for them; then deleted and damaged ones are uploaded
    *     again
+   * @param isInUse selects the jobs whose newest checkpoint must have its embedding rows
    */
-  Missing missingIn(List<CheckpointId> ids, boolean isRequested) throws IOException {
+  Missing missingIn(List<CheckpointId> ids, boolean isRequested, Predicate<String> isInUse)
+      throws IOException {
     if (!hasFoundPins) {
       pins.resume();
     }
@@ -104,10 +107,9 @@ final class ArchiveUploader {
             && newerPins++ < RENEWED_PINS) {
           pins.changed(info.id(), "");
         }
+        boolean needsRows = isNewest && isInUse.test(job.getKey());
         if (!(isNewest || isPinned)
-            || (ids.contains(info.id())
-                && (!isRequested
-                    || (archived.hasIntact(info, isOwn(info)) && !archived.lacksRows(info))))) {
+            || (ids.contains(info.id()) && (!isRequested || isSufficient(info, needsRows)))) {
           continue;
         }
         boolean isDeleted = !isRequested && files.wasArchived(info.id());
@@ -121,6 +123,17 @@ final class ArchiveUploader {
     }
     hasFoundPins = true;
     return missing;
+  }
+
+  private boolean isSufficient(CheckpointInfo info, boolean needsRows) throws IOException {
+    if (!archived.hasIntact(info, isOwn(info))) {
+      return false;
+    }
+    boolean lacksRows = archived.lacksRows(info);
+    if (lacksRows && !needsRows) {
+      log.warn("checkpoint is in the archive without the rows of its tables id={}", info.id());
+    }
+    return !(lacksRows && needsRows);
   }
 
   boolean isOwn(CheckpointInfo info) {

@@ -147,8 +147,11 @@ public interface CheckpointStore extends Lifecycle {
    *
    * <p>A checkpoint of a job with embedding tables is uploaded with its rows, by a node that has
    * the tables open; other nodes wait for that upload. If the rows are unavailable for a minute,
-   * the checkpoint is archived without them. The call is refused for such a checkpoint, and for one
-   * that release 0.4.0 has archived: delete it in the archive, and call again.
+   * the call is refused after its other uploads. A process in which the job has saved then archives
+   * the checkpoint without rows; others keep trying. Later calls are refused while the newest
+   * checkpoint of a job that has saved here, or whose tables are open here, is archived without
+   * rows, as release 0.4.0 did it: save again, or delete it in the archive and call again. Other
+   * checkpoints without rows cause a warning.
    */
   CompletableFuture<Void> whenArchived();
 

@@ -235,6 +235,62 @@ class ArchivedRowsTest {
   }
 
   @Test
+  void a_restarted_trainer_archives_nothing_until_the_nodes_with_the_rows_return() {
+    try (SimulatedTables job = start(2, 3, 10)) {
+      runUntilUpload(job);
+      job.finish();
+      job.sim.nodes().forEach(SimNode::kill);
+      job.master.restart();
+      job.sim.run(Duration.ofMinutes(3));
+
+      assertThatThrownBy(() -> archive(job)).hasMessageContaining("without the rows");
+      assertThat(bucket.list()).isEmpty();
+      job.nodes.forEach(SimNode::restart);
+      job.sim.run(Duration.ofSeconds(5));
+      archive(job);
+    }
+
+    assertResumesFrom(10, 3);
+  }
+
+  @Test
+  void a_pinned_checkpoint_of_0_4_0_does_not_fail_the_wait_for_a_newer_one() {
+    try (SimulatedTables job = start(1, 3, 20)) {
+      job.finish();
+      CheckpointId pinned = job.sim.await(job.checkpoints.latest(), LIMIT).orElseThrow().id();
+      job.sim.await(job.checkpoints.pin(pinned, "release"), LIMIT);
+      archive(job);
+      bucket.shards.keySet().removeIf(key -> key.contains("quorate-rows"));
+      bucket.manifests.replaceAll((id, _) -> localManifest(job, id));
+      job.sim.nodes().forEach(SimNode::kill);
+      job.steps = STEPS;
+      job.sim.nodes().forEach(SimNode::restart);
+      job.finish();
+
+      archive(job);
+    }
+    assertResumesFrom(STEPS, 2);
+  }
+
+  @Test
+  void the_newest_checkpoint_of_0_4_0_does_not_fail_the_wait_on_a_node_without_its_job() {
+    try (SimulatedTables job = start(1, 3, 10)) {
+      job.finish();
+      archive(job);
+      bucket.shards.keySet().removeIf(key -> key.contains("quorate-rows"));
+      bucket.manifests.replaceAll((id, _) -> localManifest(job, id));
+      job.master.kill();
+      job.servesOnly = true;
+      job.master.restart();
+      job.sim.await(job.served, LIMIT);
+      assertThatThrownBy(() -> archive(job)).hasMessageContaining("without the rows");
+      job.sim.await(job.master.service().store().shutdown(), LIMIT);
+
+      archive(job);
+    }
+  }
+
+  @Test
   void checkpoints_without_rows_do_not_displace_the_newest_one_with_rows() {
     try (SimulatedTables job = start(3, 3, STEPS)) {
       job.finish();

@@ -160,10 +160,10 @@ public final class ParameterNode {
     } else {
       node.registrations.add(leader.follow(node.loop));
       node.standBy(cluster, leader);
-      if (node.host.isPresent()) {
-        node.registrations.add(
-            ClosingStage.HANDOFFS.add(node.environment, node.uploads::whenRowsAreSpare));
-      }
+      node.host.ifPresent(rows ->
+          node.registrations.add(
+              ClosingStage.HANDOFFS.add(
+                  node.environment, () -> node.uploads.whenRowsAreSpare(rows::highestStep))));
       new TableShape(options.directory(), node.job.layout())
           .shared()
           .publish(cluster, TableShape.valueName(training.job()), node.loop);

@@ -1,8 +1,11 @@
 package io.quorate.replication.parameters.node;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
+import io.quorate.core.transport.failure.NotListeningException;
+import io.quorate.core.transport.failure.PeerRefusedException;
 import io.quorate.replication.cluster.TableRowRegistry;
 import io.quorate.replication.cluster.TableRowRegistry.Backlog;
 import io.quorate.replication.cluster.TableRowRegistry.Rival;
@@ -11,9 +14,10 @@ import io.quorate.replication.parameters.core.SnapshotId;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -30,6 +34,10 @@ import org.slf4j.LoggerFactory;
 final class PeerUploadMonitor implements TableRowRegistry.Peers {
   private static final Logger log = LoggerFactory.getLogger(PeerUploadMonitor.class);
   private static final long POLL_NANOS = 250_000_000;
+
+  /** The time for which an uploading node may be silent, as during a pause of its process. */
+  private static final long SILENCE_NANOS = 30_000_000_000L;
+
   private static final Backlog IDLE = new Backlog(List.of(), false);
 
   private final NodeId self;
@@ -74,33 +82,59 @@ final class PeerUploadMonitor implements TableRowRegistry.Peers {
   }
 
   /**
-   * Completes once the other nodes have ended the uploads that they have now, and those that are
-   * closing too have ended all. Later checkpoints of a running job do not prolong the wait.
+   * Completes once the other nodes have ended their uploads. For a node that is not closing, a
+   * further step or checkpoint ends the wait: the job goes on, and its rows have other copies.
+   *
+   * @param step the highest step that has reached this node's rows
    */
-  CompletableFuture<?> whenRowsAreSpare() {
+  CompletableFuture<?> whenRowsAreSpare(LongSupplier step) {
+    long firstStep = step.getAsLong();
     return onPeers(peer ->
         backlogOn(peer)
-            .thenCompose(backlog -> {
-              Optional<SnapshotId> last = snapshotsIn(backlog).max(Comparator.naturalOrder());
-              last.ifPresent(_ -> log.info("closing node waits for an upload of rows on={}", peer));
+            .thenCompose(first -> {
+              SnapshotId last =
+                  snapshotsIn(first).max(Comparator.naturalOrder()).orElse(SnapshotId.BEGIN);
+              Predicate<Backlog> isSpare =
+                  now ->
+                      !now.isClosing()
+                          && (now.uploads().isEmpty()
+                              || step.getAsLong() > firstStep
+                              || snapshotsIn(now).anyMatch(other -> other.compareTo(last) > 0));
               CompletableFuture<Void> over = new CompletableFuture<>();
-              follow(peer, backlog, last.orElse(SnapshotId.BEGIN), over);
+              if (isSpare.test(first)) {
+                over.complete(null);
+              } else {
+                log.info("closing node waits for an upload of rows on={}", peer);
+                follow(peer, isSpare, scope.nowNanos(), over);
+              }
               return over;
             }));
   }
 
-  private void follow(NodeId peer, Backlog backlog, SnapshotId last, CompletableFuture<Void> over) {
-    if (scope.isClosed()
-        || (!backlog.isClosing()
-            && snapshotsIn(backlog).allMatch(snapshot -> snapshot.compareTo(last) > 0))) {
+  private void follow(
+      NodeId peer, Predicate<Backlog> isSpare, long heardNanos, CompletableFuture<Void> over) {
+    if (scope.isClosed() || scope.nowNanos() - heardNanos > SILENCE_NANOS) {
       over.complete(null);
-    } else {
-      scope.finishAfter(
-          POLL_NANOS,
-          () ->
-              FutureCombinators.onSuccess(
-                  backlogOn(peer), over, next -> follow(peer, next, last, over)));
+      return;
     }
+    scope.finishAfter(
+        POLL_NANOS,
+        () ->
+            FutureCombinators.begun(() -> channel.backlogOn(peer))
+                .whenComplete((backlog, failure) -> {
+                  if (failure == null && !isSpare.test(backlog)) {
+                    follow(peer, isSpare, scope.nowNanos(), over);
+                  } else if (failure != null && !provesEnd(FailureInspector.cause(failure))) {
+                    follow(peer, isSpare, heardNanos, over);
+                  } else {
+                    over.complete(null);
+                  }
+                }));
+  }
+
+  /** A paused process loses its connections, so other refusals prove nothing. */
+  private static boolean provesEnd(Throwable failure) {
+    return failure instanceof NotListeningException || failure instanceof PeerRefusedException;
   }
 
   private static Stream<SnapshotId> snapshotsIn(Backlog backlog) {

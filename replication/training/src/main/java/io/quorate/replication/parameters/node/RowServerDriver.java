@@ -337,6 +337,11 @@ final class RowServerDriver implements ParameterMessenger.Role {
     return loop.blocking(thread, () -> work.apply(rows));
   }
 
+  /** As {@link RowServer#highestStep}. */
+  long highestStep() {
+    return rows.highestStep();
+  }
+
   /** As {@link RowServer#temporary}. */
   String temporary(String name) {
     return rows.temporary(name);

@@ -55,6 +55,8 @@ public final class RowServer {
 
   private long earlyBytes;
 
+  private volatile long highestStep;
+
   /**
    * Creates a server without rows.
    *
@@ -127,6 +129,11 @@ public final class RowServer {
     };
   }
 
+  /** The highest step for which gradients have arrived. Thread-safe. */
+  public long highestStep() {
+    return highestStep;
+  }
+
   private ParameterResponse put(ParameterRequest.Put put) {
     if (put.term() != plan.term()) {
       return new ParameterResponse.Later("the rows are of term " + plan.term());
@@ -181,6 +188,7 @@ public final class RowServer {
     if (add.term() != plan.term()) {
       return new ParameterResponse.Later("the rows are of term " + plan.term());
     }
+    highestStep = Math.max(highestStep, add.step());
     ByteReader in = add.slots();
     ParameterResponse answer = new ParameterResponse.Taken();
     for (int left = in.count(1, "slots"); left > 0; left--) {
