@@ -17,6 +17,7 @@ final class ExportHelper {
           "batch.py",
           "comparison.py",
           "compiler.py",
+          "constants.py",
           "errors.py",
           "graphs.cpp",
           "graphs.py",
