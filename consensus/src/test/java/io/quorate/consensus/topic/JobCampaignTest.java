@@ -302,12 +302,12 @@ class JobCampaignTest {
     }
   }
 
-  /** Longer delays would fill the partition, which cannot exceed its limits before level 8. */
-  @Test
-  void until_each_member_has_confirmed_its_level_that_outage_ends_as_in_the_former_release() {
-    try (Run run = new Run(1)) {
-      assertThat(playTenants(run))
-          .containsExactly("dead letters", "not all handled", "keys out of order");
+  /** The broker keeps the rules of 0.4.0 until each member has confirmed its level. */
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void under_the_former_level_that_outage_makes_no_dead_letter_but_ends_late(long seed) {
+    try (Run run = new Run(seed)) {
+      assertThat(playTenants(run)).containsExactly("not caught up");
     }
   }
 

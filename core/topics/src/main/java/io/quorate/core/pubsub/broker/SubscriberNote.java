@@ -27,7 +27,8 @@ public sealed interface SubscriberNote {
 
   /**
    * The delivery with {@code tag} is about to be refused with a delay for an outage. That delay
-   * ends as soon as the group has handled a message. This note has no effect from level 8 on.
+   * ends as soon as the group has handled a message. Only buses of 0.4.0 send this note, and it has
+   * no effect from level 8 on.
    */
   record BacksOff(long tag) implements SubscriberNote {}
 

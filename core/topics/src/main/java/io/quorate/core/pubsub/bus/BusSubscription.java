@@ -332,9 +332,6 @@ final class BusSubscription implements Subscription {
     if (settlement.verdict() == Verdict.RELEASE && isCurrent(effect)) {
       sharer.returned(delivery);
     }
-    if (settlement.verdict() == Verdict.ACK) {
-      runner.succeeded();
-    }
     failing.settled(delivery, settlement);
   }
 
@@ -344,7 +341,6 @@ final class BusSubscription implements Subscription {
   void acknowledge(BrokerEffect.DeliverRun run, int from, int count, boolean atOnce) {
     places.settled(run.delivery(from), count);
     failing.succeeded();
-    runner.succeeded();
     runner.returned(count);
     Settlement all =
         new Settlement(run.subscription(), run.tag() + from, count, Verdict.ACK, 0, "");

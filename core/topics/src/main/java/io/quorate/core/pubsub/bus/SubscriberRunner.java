@@ -61,9 +61,6 @@ final class SubscriberRunner {
 
   private volatile SubscriberInvoker invoker = new SubscriberInvoker();
 
-  /** The time of the last acknowledgement; initially one retry delay before the subscription. */
-  private volatile long succeededNanos;
-
   SubscriberRunner(
       BrokerBus bus,
       BusSubscription subscription,
@@ -86,7 +83,6 @@ final class SubscriberRunner {
             && options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC
             && bus.acknowledgeDelayNanos() > 0;
     this.runs = takesRuns ? new RunHandler(bus, subscription) : null;
-    this.succeededNanos = bus.nowNanos() - options.retryDelay().toNanos();
     this.failures = new SubscriberFailureLog(options);
     this.meters = bus.metersOf(subscription);
     this.observer = bus.observer();
@@ -340,33 +336,20 @@ final class SubscriberRunner {
     }
   }
 
-  /** Any thread: records that the subscriber has acknowledged a message. */
-  void succeeded() {
-    succeededNanos = bus.nowNanos();
-  }
-
-  /**
-   * Refuses {@code delivery}. A broker of level 8 chooses the delay itself. An older one keeps no
-   * more than its limits behind a failed message, so the delay grows only while nothing succeeds.
-   */
+  /** Refuses {@code delivery} with a delay that a broker replaces if it knows the note. */
   private void retry(HeldDelivery delivery, String reason) {
-    Duration first = options.retryDelay();
-    boolean onlyFails = bus.nowNanos() - succeededNanos >= first.toNanos();
-    Duration delay = onlyFails ? RetryBackoff.tenfold(first, delivery.attempt()) : first;
     BrokerEffect.Deliver effect = delivery.effect();
     if (delivery.comesAgain()) {
-      if (delay.compareTo(first) > 0) {
-        send(effect, new SubscriberNote.BacksOff(effect.tag()));
-      }
-      send(effect, new SubscriberNote.Threw(effect.tag(), first.toMillis()));
+      SubscriberNote note = new SubscriberNote.Threw(effect.tag(), options.retryDelay().toMillis());
+      bus.settler()
+          .settle(
+              effect.session(),
+              SubscriberNoteCodec.encode(effect.subscription(), note),
+              null,
+              _ -> {});
     }
+    Duration delay = RetryBackoff.tenfold(options.retryDelay(), delivery.attempt());
     delivery.settleIfOpen(Verdict.NACK, delay.toMillis(), reason);
-  }
-
-  private void send(BrokerEffect.Deliver about, SubscriberNote note) {
-    bus.settler()
-        .settle(
-            about.session(), SubscriberNoteCodec.encode(about.subscription(), note), null, _ -> {});
   }
 
   private void guard(String name, SubscriberInvoker.Call call) {
