@@ -206,8 +206,8 @@ class RunningJobTest {
             }
             return fleet.await(fleet.store.pinnedBy("best of job"));
           };
-      pinsAfter.apply(1, 0);
-      pinsAfter.apply(2, 0);
+      assertThat(pinsAfter.apply(1, 0)).containsExactly(best.get(0));
+      assertThat(pinsAfter.apply(2, 0)).containsExactly(best.get(1), best.get(0));
 
       assertThat(pinsAfter.apply(2, 1)).containsExactly(best.get(2), best.get(1), best.get(0));
       assertThat(pinsAfter.apply(2, 2)).containsExactly(best.get(3), best.get(2), best.get(0));
