@@ -108,19 +108,19 @@ final class TopicRestore {
   }
 
   private CompletableFuture<Void> restore(BrokerCommand command) {
-    if (command instanceof BrokerCommand.Seek saved) {
-      return rewind(saved);
-    } else if (command instanceof BrokerCommand.Schedule saved) {
-      return schedule(saved);
-    } else if (command instanceof BrokerCommand.Dismiss saved) {
-      dismissals.add(saved);
-      return CompletableFuture.allOf();
-    } else if (command instanceof BrokerCommand.Load saved) {
-      return preventDrops(saved)
-          .thenCompose(done -> load(saved))
-          .thenCompose(done -> dismissals.applyTo(saved));
-    }
-    return adminClient.load(command);
+    return switch (command) {
+      case BrokerCommand.Seek saved -> rewind(saved);
+      case BrokerCommand.Schedule saved -> schedule(saved);
+      case BrokerCommand.Dismiss saved -> {
+        dismissals.add(saved);
+        yield CompletableFuture.allOf();
+      }
+      case BrokerCommand.Load saved ->
+          preventDrops(saved)
+              .thenCompose(done -> load(saved))
+              .thenCompose(done -> dismissals.applyTo(saved));
+      default -> adminClient.load(command);
+    };
   }
 
   /** A topic that drops its oldest messages never refuses a load, so it is widened beforehand. */
@@ -261,18 +261,16 @@ final class TopicRestore {
   }
 
   private static String topicOf(BrokerCommand command) {
-    if (command instanceof BrokerCommand.Create create) {
-      return create.topic();
-    } else if (command instanceof BrokerCommand.Load load) {
-      return load.topic();
-    } else if (command instanceof BrokerCommand.Schedule schedule) {
-      return schedule.topic();
-    } else if (command instanceof BrokerCommand.Seek seek) {
-      return seek.topic();
-    } else if (command instanceof BrokerCommand.Dismiss dismiss) {
-      return dismiss.topic();
-    }
-    throw new MalformedException("a backup of topics with a " + command.getClass().getSimpleName());
+    return switch (command) {
+      case BrokerCommand.Create create -> create.topic();
+      case BrokerCommand.Load load -> load.topic();
+      case BrokerCommand.Schedule schedule -> schedule.topic();
+      case BrokerCommand.Seek seek -> seek.topic();
+      case BrokerCommand.Dismiss dismiss -> dismiss.topic();
+      default ->
+          throw new MalformedException(
+              "a backup of topics with a " + command.getClass().getSimpleName());
+    };
   }
 
   /** The restored stores lack the results of all later messages, so a group must repeat them. */
