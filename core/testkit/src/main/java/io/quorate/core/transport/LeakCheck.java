@@ -3,6 +3,9 @@ package io.quorate.core.transport;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.util.ResourceLeakDetector;
+import java.lang.ref.ReferenceQueue;
+import java.lang.ref.WeakReference;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
@@ -38,7 +41,7 @@ public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
   /** The leaks found since the last call, after looking for more. */
   public static List<String> leaks() {
     for (int i = 0; i < ROUNDS; i++) {
-      System.gc();
+      collectGarbage();
       // Leaks are reported when the next buffer is tracked.
       for (int j = 0; j < 16; j++) {
         ByteBufAllocator.DEFAULT.directBuffer(16).release();
@@ -47,6 +50,24 @@ public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
     List<String> found = List.copyOf(LEAKS);
     LEAKS.clear();
     return found;
+  }
+
+  /**
+   * Returns once the references of all earlier collections are in their queues. Another thread puts
+   * them there, and on a busy machine it may not run between two collections.
+   */
+  private static void collectGarbage() {
+    var queue = new ReferenceQueue<Object>();
+    var marker = new WeakReference<>(new Object(), queue);
+    System.gc();
+    try {
+      if (queue.remove(Duration.ofMinutes(1).toMillis()) != marker) {
+        throw new AssertionError("System.gc() has collected nothing, so no leak can be found");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AssertionError("interrupted while looking for leaks", e);
+    }
   }
 
   /** For controls: leaks that are expected must not look like trouble in the build's output. */
