@@ -12,13 +12,12 @@ import io.quorate.replication.checkpoint.ArchiveUploader.Outcome;
 import io.quorate.replication.cluster.TableRowRegistry;
 import java.io.IOException;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -38,7 +37,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A failed upload is retried with pauses of up to 16 s, and resumes at the first missing part. A
  * newer save replaces it after five more retries. {@link ArchiveRowTransfer} uploads the
- * checkpoints of jobs with embedding tables.
+ * checkpoints of jobs with embedding tables, and {@link ArchiveWaiterQueue} answers the callers
+ * that wait for uploads.
  */
 final class ArchiveScheduler {
   private static final Logger log = LoggerFactory.getLogger(ArchiveScheduler.class);
@@ -99,9 +99,6 @@ final class ArchiveScheduler {
   /** Attempts of the current upload since a newer save has replaced it. */
   private int resumptions;
 
-  /** Calls of {@link #whenArchived} that wait for the next comparison of disk and archive. */
-  private final List<CompletableFuture<Void>> uncompared = new ArrayList<>();
-
   /** True during a comparison, and during the pause after one that has failed. */
   private boolean isComparing;
 
@@ -117,10 +114,7 @@ final class ArchiveScheduler {
   /** True from the notice that the node closes until the end of {@link #drain}. */
   private boolean isClosing;
 
-  private final List<Waiter> waiters = new ArrayList<>();
-
-  /** Uploads that have failed and are not repeated, under their keys in {@link #waiting}. */
-  private final NavigableMap<String, CheckpointId> lost = new TreeMap<>();
+  private final ArchiveWaiterQueue waiters = new ArchiveWaiterQueue(this::delaysWaiters);
 
   /** Running deletions. Waiters wait for them, or a job that saves once would never delete. */
   private int deletions;
@@ -137,26 +131,6 @@ final class ArchiveScheduler {
 
   /** A checkpoint for the archive, and the listener of its save. */
   private record Upload(CheckpointInfo info, SaveProgress progress) {}
-
-  /**
-   * A call of {@link #whenArchived}.
-   *
-   * @param needed the entries of {@link #waiting} that it still needs
-   * @param missingRows the failures of entries that lack rows, reported after all others have ended
-   */
-  private record Waiter(
-      NavigableMap<String, Upload> needed,
-      List<Throwable> missingRows,
-      CompletableFuture<Void> result) {
-    Waiter(NavigableMap<String, Upload> needed, CompletableFuture<Void> result) {
-      this(needed, new ArrayList<>(), result);
-    }
-
-    /** Removes the entries that have ended; returns whether there were any. */
-    boolean drop(BiPredicate<String, Upload> hasEnded) {
-      return needed.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
-    }
-  }
 
   /** Lists the archive, so that later saves on this node have larger ids. */
   ArchiveScheduler(
@@ -220,7 +194,7 @@ final class ArchiveScheduler {
   private void copyPins(int attempts) {
     isCopyingPins = !closed && !uploads.pins().isIdle();
     if (!isCopyingPins) {
-      settle((key, upload) -> false);
+      waiters.settle();
       return;
     }
     watch("pins", uploading, uploads.pins()::copySome)
@@ -237,7 +211,7 @@ final class ArchiveScheduler {
                 "pins are not stored in the archive, so other nodes may delete their checkpoints;"
                     + " check the right to write, will retry reason={}",
                 cause.toString());
-            settle((key, upload) -> false);
+            waiters.settle();
           }
           scope.schedule(pauseNanos(attempts), () -> copyPins(attempts + 1));
         });
@@ -292,7 +266,7 @@ final class ArchiveScheduler {
     }
     isComparing = true;
     isComparisonDue = false;
-    int served = uncompared.size();
+    int served = waiters.uncomparedCalls();
     // One task, so that no upload ends between the list and the comparison.
     watch(
             "comparison",
@@ -314,11 +288,9 @@ final class ArchiveScheduler {
   private void compared(ArchiveUploader.Missing missing, int served) {
     missing.newest().forEach(info -> add(new Upload(info, SaveProgress.NONE)));
     missing.pinned().forEach(this::pinned);
-    List<CompletableFuture<Void>> calls = uncompared.subList(0, served);
-    calls.forEach(result -> waiters.add(new Waiter(new TreeMap<>(waiting), result)));
-    calls.clear();
+    waiters.compared(served, idsOfWaiting(_ -> true));
     copyPins();
-    settle((key, upload) -> false);
+    waiters.settle();
     next();
     isComparing = false;
     if (isComparisonDue) {
@@ -393,13 +365,13 @@ final class ArchiveScheduler {
 
   void unpinned(CheckpointId id) {
     waiting.remove(pinKey(id));
-    lost.remove(pinKey(id));
-    settle((key, upload) -> key.equals(pinKey(id)));
+    waiters.clearLost(pinKey(id));
+    waiters.settle((key, _) -> key.equals(pinKey(id)));
   }
 
   /** Completes {@code result} once the archive has this node's newest and pinned checkpoints. */
   void whenArchived(CompletableFuture<Void> result) {
-    uncompared.add(result);
+    waiters.addUncompared(result);
     compareAgain();
   }
 
@@ -411,29 +383,20 @@ final class ArchiveScheduler {
     }
   }
 
-  /** Removes the entries that have ended from all waiters, and answers those without others. */
-  private void settle(BiPredicate<String, Upload> hasEnded) {
-    // A node that may only read the archive would wait for ever.
-    boolean awaitsPins = !uploads.pins().isIdle() && refusedPins <= MAX_RESUMPTIONS;
-    for (Waiter waiter : List.copyOf(waiters)) {
-      waiter.drop(hasEnded);
-      if (!waiter.needed.isEmpty() || deletions > 0 || awaitsPins) {
-        continue;
+  /** Refused pins delay no waiter: a node that may only read the archive would wait for ever. */
+  private boolean delaysWaiters() {
+    return deletions > 0 || (!uploads.pins().isIdle() && refusedPins <= MAX_RESUMPTIONS);
+  }
+
+  /** The {@code selected} checkpoints of {@link #waiting}, under the same keys. */
+  private Map<String, CheckpointId> idsOfWaiting(Predicate<CheckpointInfo> selected) {
+    Map<String, CheckpointId> ids = new TreeMap<>();
+    waiting.forEach((key, upload) -> {
+      if (selected.test(upload.info)) {
+        ids.put(key, upload.info.id());
       }
-      if (!waiter.missingRows.isEmpty()) {
-        waiter.result.completeExceptionally(waiter.missingRows.getFirst());
-      } else if (lost.isEmpty()) {
-        waiter.result.complete(null);
-      } else {
-        waiter.result.completeExceptionally(
-            new RefusedException(
-                "checkpoints "
-                    + new TreeSet<>(lost.values())
-                    + " are damaged or deleted on this node, or another writer has used their ids;"
-                    + " save again, and unpin those that are pinned"));
-      }
-    }
-    waiters.removeIf(waiter -> waiter.result.isDone());
+    });
+    return ids;
   }
 
   /** Differs from the names of jobs, which have no spaces. */
@@ -488,8 +451,8 @@ final class ArchiveScheduler {
     log.warn("checkpoint not archived id={} reason={}", upload.info.id(), cause.toString());
     boolean lacksRows = cause instanceof ArchiveRowTransfer.RowsUnavailableException;
     if (lacksRows && rows.isStuck(upload.info)) {
-      recordMissingRows(upload.info, cause);
-      settle((key, other) -> false);
+      waiters.recordMissingRows(endsWith(upload.info), cause);
+      waiters.settle();
     }
     int earlier = lacksRows ? rows.failedAttempts(upload.info) - 1 : failures++;
     scope.schedule(pauseNanos(earlier), () -> afterPause(upload, isNewest));
@@ -499,18 +462,10 @@ final class ArchiveScheduler {
   private void endedWithoutRows(CheckpointInfo info) {
     RefusedException failure = rows.withoutRows(info);
     log.error("checkpoint archived without rows reason={}", failure.getMessage());
-    recordMissingRows(info, failure);
+    waiters.recordMissingRows(endsWith(info), failure);
     copyPins();
     deleteOld(info);
     remove(info);
-  }
-
-  private void recordMissingRows(CheckpointInfo info, Throwable failure) {
-    for (Waiter waiter : waiters) {
-      if (waiter.drop(endsWith(info))) {
-        waiter.missingRows.add(failure);
-      }
-    }
   }
 
   /** Returns a check that is true while no upload has made progress for too long. */
@@ -544,8 +499,7 @@ final class ArchiveScheduler {
   private void afterPause(Upload upload, boolean isNewest) {
     boolean isReplaced =
         isNewest && waiting.values().stream().noneMatch(other -> other.info.equals(upload.info));
-    boolean isAwaited = !waiters.isEmpty() || !uncompared.isEmpty();
-    if (!isReplaced || resumptions++ == MAX_RESUMPTIONS || isAwaited || closed) {
+    if (!isReplaced || resumptions++ == MAX_RESUMPTIONS || !waiters.isEmpty() || closed) {
       proceed(upload);
       return;
     }
@@ -580,15 +534,15 @@ final class ArchiveScheduler {
       if (newestArchived == null || id.compareTo(newestArchived.id()) > 0) {
         newestArchived = upload.info;
       }
-      lost.remove(job);
+      waiters.clearLost(job);
     } else if (isNewest) {
-      lost.put(job, id);
+      waiters.markLost(job, id);
     }
     if (!isArchived && waiting.containsKey(pinKey(id))) {
-      lost.put(pinKey(id), id);
+      waiters.markLost(pinKey(id), id);
     }
     if (isArchived) {
-      lost.remove(pinKey(id));
+      waiters.clearLost(pinKey(id));
       upload.progress.archived(upload.info);
       copyPins();
       deleteOld(upload.info);
@@ -598,16 +552,15 @@ final class ArchiveScheduler {
 
   /** Removes a checkpoint, and older ones of its job, from the queue and from all waiters. */
   private void remove(CheckpointInfo ended) {
-    BiPredicate<String, Upload> hasEnded = endsWith(ended);
-    waiting.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
-    settle(hasEnded);
+    BiPredicate<String, CheckpointId> hasEnded = endsWith(ended);
+    waiting.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue().info.id()));
+    waiters.settle(hasEnded);
   }
 
-  private static BiPredicate<String, Upload> endsWith(CheckpointInfo ended) {
+  private static BiPredicate<String, CheckpointId> endsWith(CheckpointInfo ended) {
     CheckpointId id = ended.id();
     String job = Retention.jobOf(ended);
-    return (key, other) ->
-        other.info.id().equals(id) || (key.equals(job) && other.info.id().compareTo(id) < 0);
+    return (key, other) -> other.equals(id) || (key.equals(job) && other.compareTo(id) < 0);
   }
 
   private void proceed(Upload ended) {
@@ -628,7 +581,7 @@ final class ArchiveScheduler {
           }
           isDeletionFailing = failure != null;
           deletions--;
-          settle((key, upload) -> false);
+          waiters.settle();
         });
   }
 
@@ -673,11 +626,9 @@ final class ArchiveScheduler {
    */
   CompletableFuture<Void> drain() {
     CompletableFuture<Void> over = new CompletableFuture<>();
-    NavigableMap<String, Upload> possible = new TreeMap<>(waiting);
-    possible.values().removeIf(upload -> rows.isLeftToOthers(upload.info));
+    waiters.add(over, idsOfWaiting(info -> !rows.isLeftToOthers(info)));
     rows.beginClosing();
-    waiters.add(new Waiter(possible, over));
-    settle((key, upload) -> false);
+    waiters.settle();
     drain(stallCheck(), over);
     return over.whenComplete((done, failure) -> isClosing = false);
   }
