@@ -5,6 +5,8 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
+import java.util.HexFormat;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -16,18 +18,28 @@ import java.util.concurrent.atomic.AtomicLong;
  * leaves the others alone. A holder takes the first free slot, and keeps it after an unpin.
  *
  * <pre>
- * quorate-pin-S-N      change N of slot S, both from 1 on: odd changes pin, even ones unpin
- * quorate-pin-S-HASH   the holder of slot S; HASH are the first 16 digits of this shard's SHA-256
+ * quorate-pin-S-N           change N of slot S, both from 1 on: odd changes pin, even ones unpin
+ * quorate-pin-S-HASH        the holder of slot S; HASH are the first 16 digits of its SHA-256
+ * quorate-pin-S-claim-P-D   a holder claims slot S; D is digit P of its HASH, from 0 on, modulo 4
+ * quorate-pin-S-skipped     later slots may be in use, even if slot S has no holder
  * </pre>
  *
- * <p>The content is the UTF-8 text {@code 1 ID S N} or {@code 1 ID S holder HOLDER}, where 1 is the
- * version. The holder of an anonymous pin is empty. An archive can only be asked for shards of
- * known content, and cannot delete a single one. So only their existence counts, and writers that
- * make the same change write the same bytes. Shards have no conditional write either: two holders
- * share a slot if their first pins of a checkpoint overlap in time.
+ * <p>The content is the UTF-8 text {@code 1 ID S}, where 1 is the version, and then a space and
+ * {@code N}, {@code holder HOLDER}, {@code claim-P-D} or {@code skipped}. The holder of an
+ * anonymous pin is empty. An archive can only be asked for shards of known content, and cannot
+ * delete a single one. So only their existence counts, and writers that make the same change write
+ * the same bytes.
+ *
+ * <p>Shards have no conditional write either. To claim a slot, a holder writes the first eight
+ * digits of its HASH modulo 4, and after each one searches for the three other digits of that
+ * place. At the first place where two holders differ, at least one finds the other's digit, and
+ * moves to a later slot. Two holders share a slot only if their first pins overlap in time and all
+ * eight digits agree, as they do for one pair in 65,536.
  */
 final class ArchivePinTable {
   private static final int HASH_DIGITS = 16;
+  private static final int CLAIM_PLACES = 8;
+  private static final int CLAIM_BASE = 4;
 
   /**
    * Only pins are read although they may be missing, so a user's archive may throw any exception
@@ -37,6 +49,9 @@ final class ArchivePinTable {
   private static final int DOUBTFUL_READS = 5;
 
   private record Mark(CheckpointId id, ShardInfo shard, byte[] content) {}
+
+  /** A slot with a holder, or else the first free one. */
+  private record Slot(int number, boolean hasHolder) {}
 
   private final CheckpointArchive archive;
   private final ArchiveShardTransfer transfers;
@@ -57,18 +72,19 @@ final class ArchivePinTable {
 
   /** Returns whether {@code id} has a pin of any holder that is not {@code ignored}. */
   boolean isPinned(CheckpointId id, Set<String> ignored) throws IOException {
-    for (int slot = 1; isTaken(id, slot); slot++) {
-      if (changes(id, slot) % 2 == 1 && !belongsTo(id, slot, ignored)) {
+    for (Slot slot = first(id); slot.hasHolder; slot = after(id, slot.number)) {
+      if (changes(id, slot.number) % 2 == 1 && !belongsTo(id, slot.number, ignored)) {
         return true;
       }
     }
     return false;
   }
 
+  /** A holder may have several slots, if several nodes have claimed one in its name at once. */
   boolean isPinnedBy(CheckpointId id, String holder) throws IOException {
-    for (int slot = 1; isTaken(id, slot); slot++) {
-      if (exists(holderMark(id, slot, holder))) {
-        return changes(id, slot) % 2 == 1;
+    for (Slot slot = first(id); slot.hasHolder; slot = after(id, slot.number)) {
+      if (exists(holderMark(id, slot.number, holder)) && changes(id, slot.number) % 2 == 1) {
+        return true;
       }
     }
     return false;
@@ -80,38 +96,81 @@ final class ArchivePinTable {
    * @param overridesUnpin false if a pin that was removed in the archive stays removed
    */
   void pin(CheckpointId id, String holder, boolean overridesUnpin) throws IOException {
-    int slot = 1;
-    for (; isTaken(id, slot); slot++) {
-      if (exists(holderMark(id, slot, holder))) {
+    Slot slot = first(id);
+    for (; slot.hasHolder; slot = after(id, slot.number)) {
+      if (exists(holderMark(id, slot.number, holder))) {
         if (overridesUnpin) {
-          set(id, slot, true);
+          set(id, slot.number, true);
         }
         return;
       }
     }
+    int own = claimFrom(id, slot.number, holder);
     // The holder first: a slot without one could not be unpinned by name.
-    add(holderMark(id, slot, holder));
-    add(changeMark(id, slot, 1));
+    add(holderMark(id, own, holder));
+    add(changeMark(id, own, 1));
   }
 
   void unpin(CheckpointId id, Set<String> holders) throws IOException {
-    for (int slot = 1; !holders.isEmpty() && isTaken(id, slot); slot++) {
-      if (belongsTo(id, slot, holders)) {
-        set(id, slot, false);
+    if (holders.isEmpty()) {
+      return;
+    }
+    for (Slot slot = first(id); slot.hasHolder; slot = after(id, slot.number)) {
+      if (belongsTo(id, slot.number, holders)) {
+        set(id, slot.number, false);
       }
     }
   }
 
   void unpinAllExcept(CheckpointId id, Set<String> kept) throws IOException {
-    for (int slot = 1; isTaken(id, slot); slot++) {
-      if (!belongsTo(id, slot, kept)) {
-        set(id, slot, false);
+    for (Slot slot = first(id); slot.hasHolder; slot = after(id, slot.number)) {
+      if (!belongsTo(id, slot.number, kept)) {
+        set(id, slot.number, false);
       }
     }
   }
 
-  private boolean isTaken(CheckpointId id, int slot) throws IOException {
-    return exists(changeMark(id, slot, 1));
+  private Slot first(CheckpointId id) throws IOException {
+    return after(id, 0);
+  }
+
+  private Slot after(CheckpointId id, int previous) throws IOException {
+    int slot = previous + 1;
+    for (; !exists(changeMark(id, slot, 1)); slot++) {
+      if (!exists(skipMark(id, slot))) {
+        return new Slot(slot, false);
+      }
+    }
+    return new Slot(slot, true);
+  }
+
+  /** Returns the first slot from {@code free} on that no other holder can take any more. */
+  private int claimFrom(CheckpointId id, int free, String holder) throws IOException {
+    int slot = free;
+    OptionalInt lostWith = claim(id, slot, holder);
+    while (lostWith.isPresent()) {
+      // Both holders may have lost. Their digits differ, so they do not meet at the next slot.
+      for (int skips = 0; skips <= lostWith.getAsInt(); skips++) {
+        add(skipMark(id, slot++));
+      }
+      lostWith = claim(id, slot, holder);
+    }
+    return slot;
+  }
+
+  /** Returns the holder's digit at the first place that has another digit too, if there is one. */
+  private OptionalInt claim(CheckpointId id, int slot, String holder) throws IOException {
+    String hash = holderMark(id, slot, holder).shard.sha256();
+    for (int place = 0; place < CLAIM_PLACES; place++) {
+      int own = HexFormat.fromHexDigit(hash.charAt(place)) % CLAIM_BASE;
+      add(claimMark(id, slot, place, own));
+      for (int other = 0; other < CLAIM_BASE; other++) {
+        if (other != own && exists(claimMark(id, slot, place, other))) {
+          return OptionalInt.of(own);
+        }
+      }
+    }
+    return OptionalInt.empty();
   }
 
   private boolean belongsTo(CheckpointId id, int slot, Set<String> holders) throws IOException {
@@ -151,6 +210,15 @@ final class ArchivePinTable {
 
   private static Mark changeMark(CheckpointId id, int slot, int change) {
     return mark(id, slot, String.valueOf(change), String.valueOf(change));
+  }
+
+  private static Mark claimMark(CheckpointId id, int slot, int place, int digit) {
+    String text = "claim-" + place + "-" + digit;
+    return mark(id, slot, text, text);
+  }
+
+  private static Mark skipMark(CheckpointId id, int slot) {
+    return mark(id, slot, "skipped", "skipped");
   }
 
   private static Mark holderMark(CheckpointId id, int slot, String holder) {

@@ -243,9 +243,9 @@ public interface CheckpointStore extends Lifecycle {
    * The checkpoints that {@code holder} has pinned on this node or in the archive, newest first.
    * {@link #fetch} brings the latter to this node.
    *
-   * <p>Makes a request for each archived checkpoint, after the running transfer if the archive is
-   * not thread-safe. If the archive fails, or makes no progress for 30 s, logs a warning and lists
-   * only the pins on this node.
+   * <p>Makes at least two requests for each archived checkpoint, after the running transfer if the
+   * archive is not thread-safe. If the archive fails, or makes no progress for 30 s, logs a warning
+   * and lists only the pins on this node.
    */
   CompletableFuture<List<CheckpointId>> pinnedBy(String holder);
 

@@ -1,6 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
@@ -17,6 +18,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -93,6 +95,14 @@ class ArchivePinsTest {
                 + "="
                 + new String(object.getValue(), StandardCharsets.UTF_8))
         .containsExactlyInAnyOrder(
+            "quorate-pin-1-claim-0-2=1 000000000001-trainer 1 claim-0-2",
+            "quorate-pin-1-claim-1-2=1 000000000001-trainer 1 claim-1-2",
+            "quorate-pin-1-claim-2-0=1 000000000001-trainer 1 claim-2-0",
+            "quorate-pin-1-claim-3-2=1 000000000001-trainer 1 claim-3-2",
+            "quorate-pin-1-claim-4-1=1 000000000001-trainer 1 claim-4-1",
+            "quorate-pin-1-claim-5-2=1 000000000001-trainer 1 claim-5-2",
+            "quorate-pin-1-claim-6-2=1 000000000001-trainer 1 claim-6-2",
+            "quorate-pin-1-claim-7-2=1 000000000001-trainer 1 claim-7-2",
             "quorate-pin-1-1=1 000000000001-trainer 1 1",
             "quorate-pin-1-6e4296ee777f4e36=1 000000000001-trainer 1 holder best",
             "quorate-pin-1-2=1 000000000001-trainer 1 2");
@@ -134,13 +144,83 @@ class ArchivePinsTest {
   void the_last_of_many_changes_counts_even_without_the_right_to_delete() throws IOException {
     memory.keepsManifests = true;
     CheckpointId id = save();
-    ArchivePinTable pins =
-        new ArchivePinTable(
-            memory, new ArchiveShardTransfer(memory, trainer.environment().clock()));
+    ArchivePinTable pins = table();
     for (int i = 0; i < 21; i++) {
       await(i % 2 == 0 ? store().pin(id) : store().unpin(id));
       await(store().whenArchived());
       assertThat(pins.isPinned(id, Set.of())).isEqualTo(i % 2 == 0);
+    }
+  }
+
+  private ArchivePinTable table() {
+    return new ArchivePinTable(
+        memory, new ArchiveShardTransfer(memory, trainer.environment().clock()));
+  }
+
+  /** Runs {@code action} before write number {@code write}, from 0 on, reaches the archive. */
+  private void beforeWrite(int write, ThrowingCallable action) {
+    int[] writes = {0};
+    memory.beforeWrite =
+        () -> {
+          if (writes[0]++ == write) {
+            assertThatCode(action).doesNotThrowAnyException();
+          }
+        };
+  }
+
+  private void assertSeparatePins(CheckpointId id, String one, String other) throws IOException {
+    ArchivePinTable pins = table();
+    assertThat(pins.isPinnedBy(id, one)).isTrue();
+    pins.unpin(id, Set.of(one));
+    assertThat(pins.isPinnedBy(id, other)).isTrue();
+    assertThat(pins.isPinned(id, Set.of())).isTrue();
+    pins.unpin(id, Set.of(other));
+    assertThat(pins.isPinned(id, Set.of())).isFalse();
+  }
+
+  @Test
+  void a_holder_that_pins_during_the_first_pin_of_another_gets_a_pin_of_its_own()
+      throws IOException {
+    for (int write = 0; write < 10; write++) {
+      CheckpointId id = CheckpointId.parse("00000000010" + write + "-trainer");
+      beforeWrite(write, () -> table().pin(id, "evaluation", true));
+      table().pin(id, "release", true);
+
+      assertSeparatePins(id, "release", "evaluation");
+    }
+  }
+
+  @Test
+  void holders_find_their_pins_behind_a_slot_that_none_has_won() throws IOException {
+    CheckpointId id = save();
+    int[] writes = {0};
+    memory.beforeWrite = () -> memory.isDown = ++writes[0] == 3;
+    assertThatThrownBy(() -> table().pin(id, "best", true)).isInstanceOf(IOException.class);
+    memory.isDown = false;
+    table().pin(id, "evaluation", true);
+    table().pin(id, "best", true);
+
+    assertThat(memory.objects)
+        .anySatisfy((name, content) -> {
+          assertThat(name).startsWith(id + "/quorate-pin-1-skipped.");
+          assertThat(content).asString(StandardCharsets.UTF_8).isEqualTo("1 " + id + " 1 skipped");
+        });
+    assertSeparatePins(id, "best", "evaluation");
+  }
+
+  @Test
+  void one_unpin_removes_the_simultaneous_pins_of_one_holder_on_two_nodes() throws IOException {
+    for (int write = 0; write < 10; write++) {
+      CheckpointId id = CheckpointId.parse("00000000010" + write + "-trainer");
+      beforeWrite(
+          write,
+          () -> {
+            table().pin(id, "evaluation", true);
+            table().pin(id, "release", true);
+          });
+      table().pin(id, "release", true);
+
+      assertSeparatePins(id, "release", "evaluation");
     }
   }
 
