@@ -43,6 +43,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Training jobs and their tables, opened on a cluster. */
 class ClusterTrainingTest {
@@ -610,9 +612,10 @@ class ClusterTrainingTest {
     }
   }
 
-  @Test
+  @ParameterizedTest
+  @ValueSource(ints = {7, 60})
   @Tag("slow")
-  void closing_nodes_keep_their_rows_during_a_pause_of_the_master() {
+  void closing_nodes_keep_their_rows_during_a_pause_of_the_master(int seconds) {
     MemoryBucket bucket = new MemoryBucket();
     try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
       slowDownRows(fleet, bucket);
@@ -620,8 +623,28 @@ class ClusterTrainingTest {
       fleet.running().forEach(name -> fleet.await(fleet.on(name).job.model()));
       fleet.running().forEach(name -> fleet.node(name).stop());
       fleet.run(3);
-      fleet.node(master).pause(Duration.ofSeconds(7));
+      fleet.node(master).pause(Duration.ofSeconds(seconds));
       fleet.sim.runUntil(() -> fleet.running().isEmpty(), Fleet.LIMIT);
+    }
+
+    assertHasLastRows(bucket);
+  }
+
+  @Test
+  @Tag("slow")
+  void nodes_that_begin_to_close_during_a_pause_of_the_master_keep_their_rows() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      slowDownRows(fleet, bucket);
+      String master = masterOf(fleet, Node::job);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).job.model()));
+      fleet.node(master).pause(Duration.ofSeconds(60));
+      fleet.run(4);
+      fleet.running().stream()
+          .filter(name -> !name.equals(master))
+          .forEach(name -> fleet.node(name).stop());
+      fleet.sim.runUntil(() -> fleet.running().size() == 1, Fleet.LIMIT);
+      fleet.await(fleet.on(master).checkpoints.whenArchived());
     }
 
     assertHasLastRows(bucket);

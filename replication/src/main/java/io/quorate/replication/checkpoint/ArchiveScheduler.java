@@ -249,7 +249,7 @@ final class ArchiveScheduler {
 
   private void failOnStall(
       CompletableFuture<?> search, TransferStallDetector detector, long first) {
-    if (closed || detector.hasStalled(searchProgress() - first)) {
+    if (closed || detector.poll(searchProgress() - first)) {
       search.completeExceptionally(new IOException("the archive does not answer"));
     } else if (!search.isDone()) {
       scope.schedule(RETRY_NANOS, () -> failOnStall(search, detector, first));
@@ -473,7 +473,7 @@ final class ArchiveScheduler {
     TransferStallDetector detector = new TransferStallDetector(scope, DRAIN_STALL_NANOS);
     LongSupplier progress = () -> archived.transfers().bytes() + rows.steps();
     long first = progress.getAsLong();
-    return () -> detector.hasStalled(progress.getAsLong() - first);
+    return () -> detector.poll(progress.getAsLong() - first);
   }
 
   /** The uploads of the rows of {@code job} for which other nodes may wait. */

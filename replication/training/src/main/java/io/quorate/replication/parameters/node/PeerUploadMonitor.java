@@ -1,5 +1,6 @@
 package io.quorate.replication.parameters.node;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
@@ -11,13 +12,19 @@ import io.quorate.replication.cluster.TableRowRegistry.Backlog;
 import io.quorate.replication.cluster.TableRowRegistry.Rival;
 import io.quorate.replication.cluster.TableRowRegistry.Upload;
 import io.quorate.replication.parameters.core.SnapshotId;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -30,20 +37,46 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Each node judges its own progress, and lists no uploads while they stall or keep failing. Two
  * nodes that decide at the same moment may both upload, which costs only the traffic.
+ *
+ * <p>Silence does not end an upload. A peer is asked again for as long as the transport keeps its
+ * connection, as on a full link. Without a connection, a paused process looks like a lost machine,
+ * so the wait has a limit, and applies only to a peer that is known to upload. To know that before
+ * it closes, this node follows each peer from its first request for rows to the end of its uploads.
  */
 final class PeerUploadMonitor implements TableRowRegistry.Peers {
   private static final Logger log = LoggerFactory.getLogger(PeerUploadMonitor.class);
   private static final long POLL_NANOS = 250_000_000;
 
-  /** The time for which an uploading node may be silent, as during a pause of its process. */
-  private static final long SILENCE_NANOS = 30_000_000_000L;
+  /** Short, since a node that is down delays each upload and each closing node by this time. */
+  private static final Duration FIRST_TIMEOUT = Duration.ofSeconds(5);
+
+  /** The time for which an uploading node may be unreachable, as during a pause of its process. */
+  private static final long ABSENCE_NANOS = 120_000_000_000L;
 
   private static final Backlog IDLE = new Backlog(List.of(), false);
+
+  /** A peer that may need the rows of this node. */
+  private static final class Uploader {
+    /** The newest snapshot in its answer; empty if the last question has failed. */
+    Optional<SnapshotId> newest = Optional.empty();
+
+    boolean isClosing;
+
+    /** False if the peer has only been silent. */
+    boolean isConfirmed;
+
+    /** The last time at which the peer had a connection. */
+    long connectedNanos;
+  }
 
   private final NodeId self;
   private final Scope scope;
   private final SnapshotChannel channel;
   private final Supplier<CompletableFuture<Collection<NodeId>>> nodes;
+  private final Map<NodeId, Uploader> uploaders = new TreeMap<>();
+
+  /** The peers with a running or scheduled poll. Includes all {@link #uploaders}. */
+  private final Set<NodeId> polled = new TreeSet<>();
 
   /**
    * Creates a monitor.
@@ -59,6 +92,7 @@ final class PeerUploadMonitor implements TableRowRegistry.Peers {
     this.scope = scope;
     this.channel = channel;
     this.nodes = nodes;
+    channel.onUpload(this::rowsRequestedBy);
   }
 
   @Override
@@ -90,46 +124,107 @@ final class PeerUploadMonitor implements TableRowRegistry.Peers {
   CompletableFuture<?> whenRowsAreSpare(LongSupplier step) {
     long firstStep = step.getAsLong();
     return onPeers(peer ->
-        backlogOn(peer)
-            .thenCompose(first -> {
-              SnapshotId last =
-                  snapshotsIn(first).max(Comparator.naturalOrder()).orElse(SnapshotId.BEGIN);
-              Predicate<Backlog> isSpare =
-                  now ->
-                      !now.isClosing()
-                          && (now.uploads().isEmpty()
-                              || step.getAsLong() > firstStep
-                              || snapshotsIn(now).anyMatch(other -> other.compareTo(last) > 0));
+        ask(peer, FIRST_TIMEOUT)
+            .thenCompose(_ -> {
               CompletableFuture<Void> over = new CompletableFuture<>();
-              if (isSpare.test(first)) {
-                over.complete(null);
-              } else {
+              await(peer, () -> step.getAsLong() > firstStep, Optional.empty(), over);
+              if (!over.isDone()) {
                 log.info("closing node waits for an upload of rows on={}", peer);
-                follow(peer, isSpare, scope.nowNanos(), over);
               }
               return over;
             }));
   }
 
-  private void follow(
-      NodeId peer, Predicate<Backlog> isSpare, long heardNanos, CompletableFuture<Void> over) {
-    if (scope.isClosed() || scope.nowNanos() - heardNanos > SILENCE_NANOS) {
+  /**
+   * Completes {@code over} once {@code peer} no longer needs the rows.
+   *
+   * @param first the newest snapshot in the peer's first answer since this node began to close
+   */
+  private void await(
+      NodeId peer,
+      BooleanSupplier hasStepped,
+      Optional<SnapshotId> first,
+      CompletableFuture<Void> over) {
+    Uploader uploader = uploaders.get(peer);
+    if (uploader == null || scope.isClosed()) {
       over.complete(null);
       return;
     }
-    scope.finishAfter(
-        POLL_NANOS,
-        () ->
-            FutureCombinators.begun(() -> channel.backlogOn(peer))
-                .whenComplete((backlog, failure) -> {
-                  if (failure == null && !isSpare.test(backlog)) {
-                    follow(peer, isSpare, scope.nowNanos(), over);
-                  } else if (failure != null && !provesEnd(FailureInspector.cause(failure))) {
-                    follow(peer, isSpare, heardNanos, over);
-                  } else {
-                    over.complete(null);
-                  }
-                }));
+    Optional<SnapshotId> newest = uploader.newest;
+    boolean hasSaved =
+        first.isPresent() && newest.isPresent() && newest.get().compareTo(first.get()) > 0;
+    if (!uploader.isClosing && (hasSaved || hasStepped.getAsBoolean())) {
+      over.complete(null);
+    } else {
+      scope.finishAfter(POLL_NANOS, () -> await(peer, hasStepped, first.or(() -> newest), over));
+    }
+  }
+
+  private void rowsRequestedBy(NodeId peer) {
+    if (!peer.equals(self)) {
+      follow(peer).isConfirmed = true;
+    }
+  }
+
+  /** Records that {@code peer} has a connection, and polls it until it needs no rows. */
+  private Uploader follow(NodeId peer) {
+    Uploader uploader = uploaders.computeIfAbsent(peer, _ -> new Uploader());
+    uploader.connectedNanos = scope.nowNanos();
+    if (polled.add(peer)) {
+      scope.later(POLL_NANOS, () -> poll(peer));
+    }
+    return uploader;
+  }
+
+  private void poll(NodeId peer) {
+    if (uploaders.containsKey(peer)) {
+      scope.then(
+          ask(peer, SnapshotChannel.TIMEOUT), (_, _) -> scope.later(POLL_NANOS, () -> poll(peer)));
+    } else {
+      polled.remove(peer);
+    }
+  }
+
+  /** Updates the peer's entry in {@link #uploaders}. Never fails. */
+  private CompletableFuture<Void> ask(NodeId peer, Duration timeout) {
+    return FutureCombinators.begun(() -> channel.backlogOn(peer, timeout))
+        .handle((backlog, failure) -> {
+          if (failure == null) {
+            answered(peer, backlog);
+          } else {
+            unanswered(peer, FailureInspector.cause(failure));
+          }
+          return null;
+        });
+  }
+
+  private void answered(NodeId peer, Backlog backlog) {
+    if (backlog.equals(IDLE)) {
+      uploaders.remove(peer);
+      return;
+    }
+    Uploader uploader = follow(peer);
+    uploader.newest = snapshotsIn(backlog).max(Comparator.naturalOrder());
+    uploader.isClosing = backlog.isClosing();
+    uploader.isConfirmed = true;
+  }
+
+  private void unanswered(NodeId peer, Throwable failure) {
+    Uploader uploader = uploaders.get(peer);
+    // A request is sent only over a connection, and a full queue belongs to one.
+    boolean wasConnected = failure instanceof IndeterminateException || channel.isCrowded(peer);
+    if (provesEnd(failure)) {
+      uploaders.remove(peer);
+    } else if (wasConnected && (uploader != null || channel.hasArchive())) {
+      follow(peer).newest = Optional.empty();
+    } else if (uploader == null || !uploader.isConfirmed) {
+      uploaders.remove(peer);
+    } else if (scope.nowNanos() - uploader.connectedNanos > ABSENCE_NANOS) {
+      log.warn("node that uploads rows stays unreachable, no longer waiting for it node={}", peer);
+      uploaders.remove(peer);
+    } else {
+      uploader.newest = Optional.empty();
+    }
   }
 
   /** A paused process loses its connections, so other refusals prove nothing. */
@@ -142,7 +237,8 @@ final class PeerUploadMonitor implements TableRowRegistry.Peers {
   }
 
   private CompletableFuture<Backlog> backlogOn(NodeId peer) {
-    return FutureCombinators.begun(() -> channel.backlogOn(peer)).exceptionally(absent -> IDLE);
+    return FutureCombinators.begun(() -> channel.backlogOn(peer, FIRST_TIMEOUT))
+        .exceptionally(absent -> IDLE);
   }
 
   private <T> CompletableFuture<List<T>> onPeers(Function<NodeId, CompletableFuture<T>> call) {

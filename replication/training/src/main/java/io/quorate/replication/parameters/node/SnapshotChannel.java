@@ -36,6 +36,7 @@ import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -75,9 +76,6 @@ final class SnapshotChannel implements Handler, AutoCloseable {
   /** Short, since a node that is down delays each upload by this time. */
   private static final Duration CONTENTS_TIMEOUT = Duration.ofSeconds(10);
 
-  /** Short, since a node that is down delays each closing node by this time. */
-  private static final Duration BACKLOG_TIMEOUT = Duration.ofSeconds(5);
-
   /** The receiver reads and writes its whole part of the snapshot. */
   private static final Duration MERGE_TIMEOUT = Duration.ofHours(1);
 
@@ -100,6 +98,7 @@ final class SnapshotChannel implements Handler, AutoCloseable {
   private final SequencedMap<SnapshotId, SnapshotSlotReader> readers = new LinkedHashMap<>();
 
   private CompletableFuture<?> lastRound = CompletableFuture.allOf();
+  private volatile Consumer<NodeId> onUpload = _ -> {};
 
   SnapshotChannel(
       Environment environment,
@@ -113,6 +112,21 @@ final class SnapshotChannel implements Handler, AutoCloseable {
     this.scope = scope;
     this.host = host;
     this.channel = PeerChannel.open(environment, "parameter-cuts." + job, loop, this);
+  }
+
+  /** Passes each node that requests rows for an archive to {@code listener}. Thread-safe. */
+  void onUpload(Consumer<NodeId> listener) {
+    onUpload = listener;
+  }
+
+  /** Returns whether a checkpoint store of this node has an archive. */
+  boolean hasArchive() {
+    return !JobStoreRegistry.of(environment).archives().isEmpty();
+  }
+
+  /** Returns whether the connection to {@code node} has many unsent bytes. */
+  boolean isCrowded(NodeId node) {
+    return channel.isCrowded(node);
   }
 
   /** The thread for the files of snapshots. */
@@ -174,8 +188,8 @@ final class SnapshotChannel implements Handler, AutoCloseable {
   }
 
   /** The uploads of this job's rows on {@code node}. */
-  CompletableFuture<Backlog> backlogOn(NodeId node) {
-    return ask(node, question(BACKLOG, SnapshotId.BEGIN), BACKLOG_TIMEOUT)
+  CompletableFuture<Backlog> backlogOn(NodeId node, Duration timeout) {
+    return ask(node, question(BACKLOG, SnapshotId.BEGIN), timeout)
         .thenApply(SnapshotChannel::decodeBacklog);
   }
 
@@ -279,6 +293,9 @@ final class SnapshotChannel implements Handler, AutoCloseable {
     RowServerDriver driver =
         host.orElseThrow(() -> new RefusedException(environment.self() + " keeps no rows"));
     SnapshotId snapshot = SnapshotId.parse(in.text());
+    if (kind == CONTENTS || kind == READ) {
+      onUpload.accept(from);
+    }
     String name = "from-" + from + "-";
     return switch (kind) {
       case SLOTS -> driver.with(rows -> rows.slotsOf(snapshot).toByteArray());

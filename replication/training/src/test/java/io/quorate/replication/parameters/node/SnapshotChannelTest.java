@@ -115,7 +115,7 @@ class SnapshotChannelTest {
     Backlog backlog =
         new Backlog(Stream.of(Claim.values()).map(its -> new Upload("1-2-0", its)).toList(), true);
     String golden = "01" + CUT_BYTES + "00" + CUT_BYTES + "01" + CUT_BYTES + "02";
-    assertThatThrownBy(() -> call(channel -> channel.backlogOn(OLD)));
+    assertThatThrownBy(() -> call(channel -> channel.backlogOn(OLD, SnapshotChannel.TIMEOUT)));
 
     assertThat(received).containsExactly("0206" + "05302d302d30");
     assertThat(SnapshotChannel.encodeBacklogs(List.of(backlog)))
