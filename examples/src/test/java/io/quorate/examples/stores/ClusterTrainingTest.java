@@ -1,6 +1,7 @@
 package io.quorate.examples.stores;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.NodeId;
@@ -712,6 +713,35 @@ class ClusterTrainingTest {
       fleet.await(node.tables.serve(1, (CheckpointStore) wrapper));
 
       assertThat(rowsOn(fleet, "y")).hasSize(2 * KEYS);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_job_falls_back_to_older_archived_rows_only_once_all_members_answer() {
+    MemoryBucket bucket = new MemoryBucket();
+    float[] expected;
+    try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
+      reportOf(fleet, Node::job);
+      fleet.running().forEach(name -> fleet.await(fleet.on(name).checkpoints.whenArchived()));
+      expected = rowsOn(fleet, "a");
+    }
+    CheckpointId newest = bucket.list().getLast();
+    bucket.shards.keySet().removeIf(key -> key.startsWith(newest + "/quorate-rows"));
+
+    try (var fleet = new Fleet<>(6, "x y z", cluster -> withArchive(cluster, bucket))) {
+      // The download lasts until the member is down.
+      bucket.beforeRead =
+          name -> fleet.sim.takeTime(Duration.ofMillis(name.equals("quorate-rows") ? 10_000 : 1));
+      String absent = masterOf(fleet, Node::job).equals("z") ? "y" : "z";
+      fleet.ready().node(absent).kill();
+      assertThatThrownBy(() -> fleet.await(fleet.on("x").job.model()))
+          .hasMessageContaining(absent + " does not answer, and may have the rows");
+
+      fleet.restartAll();
+      fleet.node(absent).restart();
+      assertThat(fleet.await(fleet.on("x").job.model()).step()).isEqualTo(STEPS);
+      assertThat(rowsOn(fleet, "x")).containsExactly(expected);
     }
   }
 

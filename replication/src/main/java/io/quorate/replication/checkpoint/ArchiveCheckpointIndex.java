@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The checkpoints in an archive, by job. {@link #newestFirst}, {@link #highestSequence}, {@link
- * #info}, {@link #rowsOf}, {@link #read} and {@link #markIntact} are as thread-safe as the archive;
- * the other methods belong to one thread at a time.
+ * #info}, {@link #hasRows}, {@link #rowsOf}, {@link #read} and {@link #markIntact} are as
+ * thread-safe as the archive; the other methods belong to one thread at a time.
  */
 final class ArchiveCheckpointIndex {
   private static final Logger log = LoggerFactory.getLogger(ArchiveCheckpointIndex.class);
@@ -115,16 +115,20 @@ final class ArchiveCheckpointIndex {
         : Optional.of(ArchiveRowIndex.decode(read(id, index.get())));
   }
 
+  /** Returns whether the manifest in the archive names embedding rows. */
+  boolean hasRows(CheckpointId id) throws IOException {
+    return ArchiveRowIndex.shardIn(stored(id)).isPresent();
+  }
+
   /** Returns whether {@code info} has embedding rows, and its manifest in the archive has none. */
   boolean lacksRows(CheckpointInfo info) throws IOException {
-    return ArchiveRowIndex.snapshotOf(info).isPresent()
-        && ArchiveRowIndex.shardIn(stored(info.id())).isEmpty();
+    return ArchiveRowIndex.snapshotOf(info).isPresent() && !hasRows(info.id());
   }
 
   /** The newest checkpoint of {@code job} that was archived with embedding rows. */
   Optional<CheckpointId> newestWithRows(String job) throws IOException {
     for (CheckpointId id : newestFirst()) {
-      if (jobOf(id).equals(job) && ArchiveRowIndex.shardIn(stored(id)).isPresent()) {
+      if (jobOf(id).equals(job) && hasRows(id)) {
         return Optional.of(id);
       }
     }

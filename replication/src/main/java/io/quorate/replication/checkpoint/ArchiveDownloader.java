@@ -138,6 +138,27 @@ final class ArchiveDownloader {
         : Optional.empty();
   }
 
+  /** Downloads the newest intact checkpoint of {@code job} before {@code later} that has rows. */
+  Optional<CheckpointInfo> previousWithRows(CheckpointId later, String job) throws IOException {
+    for (CheckpointId id : archived.newestFirst()) {
+      try {
+        Optional<CheckpointInfo> found =
+            id.compareTo(later) < 0 && archived.hasRows(id)
+                ? downloadOrRepeat(id, Optional.of(job))
+                : Optional.empty();
+        if (found.isPresent()) {
+          return found;
+        }
+      } catch (IOException | StorageException e) {
+        if (!ArchiveCheckpointIndex.isDamage(e)) {
+          throw e;
+        }
+        log.error("archived checkpoint unusable id={}", id, e);
+      }
+    }
+    return Optional.empty();
+  }
+
   /** Repeats a damaged download once: the damage may have happened in transit. */
   private Optional<CheckpointInfo> downloadOrRepeat(CheckpointId id, Optional<String> job)
       throws IOException {

@@ -78,6 +78,7 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
   private final TableRowRegistry tables;
   private final Scope scope;
   private final ArchiveUploader uploads;
+  private final ArchiveDownloader downloads;
   private final ArchiveCheckpointIndex archived;
   private final Lanes lanes;
   private final Function<String, Backlog> backlog;
@@ -103,12 +104,14 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
       TableRowRegistry tables,
       Scope scope,
       ArchiveUploader uploads,
+      ArchiveDownloader downloads,
       ArchiveCheckpointIndex archived,
       Lanes lanes,
       Function<String, Backlog> backlog) {
     this.tables = tables;
     this.scope = scope;
     this.uploads = uploads;
+    this.downloads = downloads;
     this.archived = archived;
     this.lanes = lanes;
     this.backlog = backlog;
@@ -334,6 +337,14 @@ final class ArchiveRowTransfer implements TableRowRegistry.Archive {
         archived.newestFirst().contains(id) && archived.info(id).metadata().equals(metadata)
             ? archived.rowsOf(id).map(index -> partsOf(id, index))
             : Optional.empty());
+  }
+
+  @Override
+  public CompletableFuture<Optional<String>> fetchPrevious(String checkpointId, String job) {
+    CheckpointId later = CheckpointId.parse(checkpointId);
+    return scope.blocking(
+        lanes.downloading,
+        () -> downloads.previousWithRows(later, job).map(info -> info.id().toString()));
   }
 
   private TableRowRegistry.Parts partsOf(CheckpointId id, ArchiveRowIndex index) {

@@ -155,6 +155,7 @@ final class ArchiveScheduler {
             TableRowRegistry.of(environment),
             scope,
             uploads,
+            downloads,
             archived,
             new ArchiveRowTransfer.Lanes(uploading, downloading),
             this::backlogOf);

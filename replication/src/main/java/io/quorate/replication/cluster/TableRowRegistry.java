@@ -78,6 +78,13 @@ public final class TableRowRegistry {
      */
     CompletableFuture<Optional<Parts>> open(String checkpointId, Map<String, String> metadata);
 
+    /**
+     * Downloads the dense part of the newest checkpoint of {@code job} that is older than {@code
+     * checkpointId} and has rows, and returns its id. Skips damaged dense parts, but does not read
+     * the rows.
+     */
+    CompletableFuture<Optional<String>> fetchPrevious(String checkpointId, String job);
+
     CompletableFuture<Backlog> backlogOf(String job);
   }
 

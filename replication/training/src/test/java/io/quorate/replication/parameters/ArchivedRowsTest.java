@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -458,6 +459,75 @@ class ArchivedRowsTest {
           }
         }
       }
+    }
+  }
+
+  /** Archives the steps 10, 20 and 30, each after a run of its own; returns their ids. */
+  private List<CheckpointId> archiveThreeCheckpoints() {
+    LongStream.of(10, 20, 30).forEach(this::trainAndArchive);
+    assertThat(bucket.list()).hasSize(3);
+    return bucket.list();
+  }
+
+  private void damage(CheckpointId id, String shard) {
+    bucket.shards.forEach(
+        (key, bytes) -> bytes[0] += (byte) (key.startsWith(id + "/" + shard + "/") ? 1 : 0));
+  }
+
+  /** Finishes the job on new machines; returns the number of checkpoints whose rows it reads. */
+  private long finishOnNewMachines() {
+    try (SimulatedTables job = start(7, 2, STEPS)) {
+      List<String> read = new ArrayList<>();
+      bucket.beforeRead = read::add;
+      assertThat(failureOf(job)).isEmpty();
+      assertThat(job.wrongCounts()).isEmpty();
+      assertThat(job.digest()).isEqualTo(expected);
+      archive(job);
+      return read.stream().filter("quorate-rows-0"::equals).count();
+    }
+  }
+
+  @Test
+  void a_job_resumes_from_the_previous_checkpoint_if_the_newest_rows_are_damaged() {
+    damage(archiveThreeCheckpoints().getLast(), FIRST_ROWS);
+
+    assertThat(finishOnNewMachines()).isEqualTo(2);
+    assertResumesFrom(STEPS, 2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {FIRST_ROWS, "parameters"})
+  void a_job_skips_further_damaged_checkpoints(String shard) {
+    List<CheckpointId> ids = archiveThreeCheckpoints();
+    damage(ids.get(2), FIRST_ROWS);
+    damage(ids.get(1), shard);
+
+    assertThat(finishOnNewMachines()).isEqualTo(shard.equals(FIRST_ROWS) ? 3 : 2);
+  }
+
+  @Test
+  void a_job_resumes_from_the_previous_checkpoint_if_the_newest_is_archived_without_rows() {
+    trainAndArchive(10);
+    try (SimulatedTables job = start(2, 3, 20)) {
+      job.finish();
+      archive(job);
+      CheckpointId newest = bucket.list().getLast();
+      bucket.manifests.put(newest, localManifest(job, newest));
+    }
+
+    assertThat(finishOnNewMachines()).isEqualTo(1);
+  }
+
+  @Test
+  void damaged_rows_are_not_replaced_by_older_ones_for_serving() {
+    damage(archiveThreeCheckpoints().getLast(), FIRST_ROWS);
+
+    try (SimulatedTables job = start(7, 2, STEPS)) {
+      job.master.wipe();
+      job.servesOnly = true;
+      job.master.restart();
+
+      assertThatThrownBy(() -> job.sim.await(job.served, LIMIT)).hasMessageContaining("is damaged");
     }
   }
 

@@ -140,6 +140,16 @@ public final class SlotLeaderCore {
     this.beganNanos = nowNanos;
   }
 
+  /**
+   * Starts from an {@code older} snapshot, since the initial rows are lost. Call this only while
+   * the leader {@link #lacksRows}.
+   */
+  public void fallBackTo(SnapshotId older) {
+    begin(older, Stream.concat(kept.stream(), Stream.of(older)).distinct().toList(), beganNanos);
+    // New tickets make the servers drop any rows that they have loaded for the former snapshot.
+    known.clear();
+  }
+
   /** Records that a checkpoint contains {@code snapshot}. */
   public void published(SnapshotId snapshot) {
     previous = published;

@@ -9,7 +9,10 @@ import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.storage.StorageException;
+import io.quorate.core.transport.failure.PeerRefusedException;
+import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.cluster.TableRowRegistry;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.SnapshotId;
@@ -18,12 +21,14 @@ import io.quorate.replication.parameters.rows.SnapshotContents;
 import io.quorate.replication.training.TrainingException;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
@@ -40,32 +45,107 @@ final class ArchivedRowRestore {
   /**
    * The tables that receive the rows.
    *
+   * @param holders finds the nodes that may have snapshots; called on the loop
    * @param servers the number of nodes that the rows need
    */
-  record Tables(ParameterJobSettings job, Scope scope, SnapshotChannel channel, int servers) {}
+  record Tables(
+      ParameterJobSettings job,
+      Scope scope,
+      SnapshotChannel channel,
+      Supplier<CompletableFuture<Collection<NodeId>>> holders,
+      int servers) {}
 
+  private final Tables tables;
   private final ParameterJobSettings job;
   private final Scope scope;
   private final SnapshotChannel channel;
-  private final int servers;
+  private final CheckpointStore store;
   private final CheckpointInfo checkpoint;
   private final SnapshotId snapshot;
   private final List<TableRowRegistry.Archive> archives;
 
   /** Prepares the restore from the first of {@code archives} that has the rows. */
   ArchivedRowRestore(
-      Tables tables, CheckpointInfo checkpoint, List<TableRowRegistry.Archive> archives) {
+      Tables tables,
+      CheckpointStore store,
+      CheckpointInfo checkpoint,
+      List<TableRowRegistry.Archive> archives) {
+    this.tables = tables;
     this.job = tables.job;
     this.scope = tables.scope;
     this.channel = tables.channel;
-    this.servers = tables.servers;
+    this.store = store;
     this.checkpoint = checkpoint;
     this.snapshot = JointCheckpointStore.snapshotOf(checkpoint, job.name);
     this.archives = archives;
   }
 
   int servers() {
-    return servers;
+    return tables.servers;
+  }
+
+  CheckpointInfo checkpoint() {
+    return checkpoint;
+  }
+
+  SnapshotId snapshot() {
+    return snapshot;
+  }
+
+  /**
+   * Fetches the dense part of the next older checkpoint that has rows in an archive, and prepares
+   * their restore.
+   *
+   * @return empty if there is none; fails while an unreachable node may have the rows of this one
+   */
+  CompletableFuture<Optional<ArchivedRowRestore>> previous() {
+    return scope.call(() ->
+        fetchPrevious(0)
+            .thenComposeAsync(
+                found ->
+                    found.isEmpty()
+                        ? CompletableFuture.completedFuture(Optional.empty())
+                        : requireHolders().thenCompose(_ -> restoreOf(found.get())),
+                scope));
+  }
+
+  private CompletableFuture<Optional<String>> fetchPrevious(int index) {
+    return index == archives.size()
+        ? CompletableFuture.completedFuture(Optional.empty())
+        : archives
+            .get(index)
+            .fetchPrevious(checkpoint.id().toString(), job.name)
+            .thenCompose(found ->
+                found.isPresent()
+                    ? CompletableFuture.completedFuture(found)
+                    : fetchPrevious(index + 1));
+  }
+
+  private CompletableFuture<Optional<ArchivedRowRestore>> restoreOf(String id) {
+    return store
+        .fetch(CheckpointId.parse(id))
+        .thenApply(older -> Optional.of(new ArchivedRowRestore(tables, store, older, archives)));
+  }
+
+  private CompletableFuture<Void> requireHolders() {
+    return tables
+        .holders
+        .get()
+        .thenCompose(
+            nodes -> FutureCombinators.all(nodes.stream().map(this::requireAnswer).toList()));
+  }
+
+  /** A node that keeps no rows refuses the question. */
+  private CompletableFuture<BitSet> requireAnswer(NodeId node) {
+    return channel
+        .slotsOn(node, snapshot, SnapshotChannel.TIMEOUT)
+        .exceptionally(failure -> {
+          if (FailureInspector.cause(failure) instanceof PeerRefusedException) {
+            return new BitSet();
+          }
+          throw new RefusedException(
+              node + " does not answer, and may have the rows: start it, or remove it");
+        });
   }
 
   /**
@@ -73,7 +153,7 @@ final class ArchivedRowRestore {
    *
    * @param isWanted ends the restore with a failure once it returns false
    * @return false if the archive has no rows of the checkpoint; fails with {@link
-   *     TrainingException} if the job cannot use them
+   *     TrainingException} if the job cannot use them, and see {@link #isDamage}
    */
   CompletableFuture<Boolean> run(Map<NodeId, BitSet> slots, BooleanSupplier isWanted) {
     List<Receiver> receivers =
@@ -90,8 +170,7 @@ final class ArchivedRowRestore {
                                     .exceptionallyComposeAsync(
                                         failure -> discard(receivers, failure), scope))
                             .thenApply(_ -> true),
-                scope)
-            .exceptionallyCompose(failure -> CompletableFuture.failedFuture(judged(failure))));
+                scope));
   }
 
   private CompletableFuture<Optional<TableRowRegistry.Parts>> find(int index) {
@@ -104,17 +183,10 @@ final class ArchivedRowRestore {
                 found.isPresent() ? CompletableFuture.completedFuture(found) : find(index + 1));
   }
 
-  /** Damage in the archive is final. The failures of nodes arrive as refusals. */
-  private Throwable judged(Throwable failure) {
-    return FailureInspector.cause(failure) instanceof StorageException storage
-            && storage.problem() == StorageException.Problem.DAMAGED
-        ? new TrainingException(
-            "the archived rows of the newest checkpoint, "
-                + checkpoint.id()
-                + ", cannot be restored: "
-                + storage.getMessage()
-                + "; delete this checkpoint to resume from the previous one")
-        : failure;
+  /** Returns whether the archived rows are damaged. The failures of nodes arrive as refusals. */
+  static boolean isDamage(Throwable failure) {
+    return failure instanceof StorageException storage
+        && storage.problem() == StorageException.Problem.DAMAGED;
   }
 
   /** Empties the files of a failed restore on the nodes that answer. */

@@ -2,6 +2,8 @@ package io.quorate.replication.parameters.node;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.future.FailureInspector;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
@@ -25,6 +27,10 @@ import org.slf4j.LoggerFactory;
  * <p>If the nodes have some of the rows, the others are probably on nodes that are still starting.
  * The restore then begins only after the step timeout. A failed restore is repeated until the
  * pauses add up to the step timeout, unless the archived rows are unusable.
+ *
+ * <p>If the rows are damaged or missing in the archive too, a leader that trains falls back to an
+ * older archived checkpoint. A leader that only serves fails instead: it never replaces the newest
+ * checkpoint, so readers would combine that dense part with older rows.
  */
 final class InitialRowsCheck {
   private static final Logger log = LoggerFactory.getLogger(InitialRowsCheck.class);
@@ -57,14 +63,21 @@ final class InitialRowsCheck {
   private boolean asking;
   private Optional<String> outcome = Optional.empty();
 
-  /** Empty if no archive has the rows, or the leader has closed. */
+  /** The restore of {@link #base}; empty without an archive, or if the leader has closed. */
   private Optional<ArchivedRowRestore> restore = Optional.empty();
+
+  /** The checkpoint of {@link #base}, if that is not the newest one. */
+  private Optional<CheckpointInfo> fallback = Optional.empty();
+
+  /** The reason why the newest checkpoint was skipped; empty without a {@link #fallback}. */
+  private String skipped = "";
 
   private int restores;
 
   /** The sum of the pauses after failed restores. */
   private long pausedNanos;
 
+  /** True during a restore, and during the search for an older checkpoint. */
   private boolean isRestoring;
 
   /** True once the archive is known to lack the rows. */
@@ -109,6 +122,11 @@ final class InitialRowsCheck {
    */
   Optional<String> outcome() {
     return outcome;
+  }
+
+  /** The older checkpoint from which the leader begins; empty if that is the newest one. */
+  Optional<CheckpointInfo> fallback() {
+    return fallback;
   }
 
   /** Checks the present state; called repeatedly until there is an outcome. */
@@ -163,21 +181,73 @@ final class InitialRowsCheck {
     }
     // All nodes have the same options, so no other node could read such rows.
     boolean differs = described.values().stream().anyMatch(this::differs);
-    if (restore.isPresent() && !differs) {
+    if (restore.isPresent() && !isAbsent && !differs) {
       if (waitedNanos > nanosBeforeRestore(restore.get())) {
         restoreRows(restore.get());
       }
     } else if (waitedNanos > (differs ? GATHERING_NANOS : timeoutNanos)) {
-      outcome =
-          Optional.of(
-              "the rows of the newest checkpoint, "
-                  + base
-                  + ", cannot be restored: the nodes here, "
-                  + nodes
-                  + ", do not have all of them; start the nodes that have them, or delete this"
-                  + " checkpoint to resume from the previous one"
-                  + why());
+      String problem =
+          "the rows of the newest checkpoint, "
+              + base
+              + ", cannot be restored: the nodes here, "
+              + nodes
+              + ", do not have all of them; start the nodes that have them, or delete this"
+              + " checkpoint to resume from the previous one"
+              + why();
+      if (differs) {
+        outcome = Optional.of(problem);
+      } else {
+        fallBack(problem, "the nodes and the archive lack its rows");
+      }
     }
+  }
+
+  /** Continues with an older checkpoint, or else fails with {@code problem}. */
+  private void fallBack(String problem, String logged) {
+    String failed = skipped.isEmpty() ? problem : skipped + "; older archived rows are damaged";
+    if (!trains || restore.isEmpty()) {
+      outcome = Optional.of(failed);
+      return;
+    }
+    isRestoring = true;
+    ArchivedRowRestore unusable = restore.get();
+    unusable
+        .previous()
+        .whenComplete((older, failure) -> {
+          isRestoring = false;
+          if (restore.isEmpty() || !core.lacksRows()) {
+            // The leader has closed, or the nodes have changed and may have the rows by now.
+            return;
+          }
+          if (failure != null) {
+            String reason = FailureInspector.reason(failure);
+            outcome = Optional.of(failed + "; no older checkpoint is used, since " + reason);
+          } else if (older.isEmpty()) {
+            outcome = Optional.of(failed);
+          } else {
+            log.error(
+                "checkpoint unusable, steps are repeated from an older one job={} id={} older={}"
+                    + " step={} reason={}",
+                job.name,
+                unusable.checkpoint().id(),
+                older.get().checkpoint().id(),
+                older.get().checkpoint().step(),
+                logged);
+            skipped = skipped.isEmpty() ? problem : skipped;
+            beginFrom(older.get());
+          }
+        });
+  }
+
+  private void beginFrom(ArchivedRowRestore older) {
+    core.fallBackTo(older.snapshot());
+    base = older.snapshot();
+    restore = Optional.of(older);
+    fallback = Optional.of(older.checkpoint());
+    described.clear();
+    waits = false;
+    isAbsent = false;
+    restoreProblem = "";
   }
 
   private long pauseNanos() {
@@ -199,13 +269,22 @@ final class InitialRowsCheck {
     described.clear();
     archived
         .run(core.missingSlots(), () -> restore.isPresent() && core.lacksRows())
-        .whenComplete((hasRows, failure) -> restored(hasRows, FailureInspector.cause(failure)));
+        .whenComplete((hasRows, failure) ->
+            restored(archived.checkpoint().id(), hasRows, FailureInspector.cause(failure)));
   }
 
-  private void restored(Boolean hasRows, Throwable failure) {
+  private void restored(CheckpointId id, Boolean hasRows, Throwable failure) {
     isRestoring = false;
     restoreProblem = failure == null ? "" : FailureInspector.reason(failure);
-    if (failure instanceof TrainingException) {
+    if (ArchivedRowRestore.isDamage(failure)) {
+      fallBack(
+          "the archived rows of the newest checkpoint, "
+              + id
+              + ", cannot be restored: "
+              + restoreProblem
+              + "; delete this checkpoint to resume from the previous one",
+          restoreProblem);
+    } else if (failure instanceof TrainingException) {
       outcome = Optional.of(restoreProblem);
     } else if (failure != null && pausedNanos > timeoutNanos) {
       outcome =
@@ -222,9 +301,6 @@ final class InitialRowsCheck {
     isAbsent = failure == null && !hasRows;
     // The time of a restore does not count as a wait for nodes.
     waits = isAbsent;
-    if (isAbsent) {
-      restore = Optional.empty();
-    }
   }
 
   /**

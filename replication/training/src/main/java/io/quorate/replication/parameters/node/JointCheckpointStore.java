@@ -66,7 +66,7 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
     return store;
   }
 
-  /** Completes once the rows are restored from the newest checkpoint. */
+  /** Completes once the rows are restored from the newest checkpoint that still has them. */
   @Override
   public CompletableFuture<Optional<CheckpointInfo>> latest() {
     return StateShardCodec.newestOf(store, job)
@@ -79,8 +79,12 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
     start.takeOver.run();
     return leader
         .begin(base, snapshotsOf(all, job), newest.flatMap(start.archived))
-        .thenCompose(running -> start.imports.apply(base.step()))
-        .thenApply(running -> newest.map(JointCheckpointStore::plain));
+        .thenApply(running -> leader.fallback().or(() -> newest))
+        .thenCompose(begun ->
+            start
+                .imports
+                .apply(begun.map(info -> snapshotOf(info, job)).orElse(base).step())
+                .thenApply(imported -> begun.map(JointCheckpointStore::plain)));
   }
 
   static SnapshotId snapshotOf(CheckpointInfo checkpoint, String job) {

@@ -289,10 +289,11 @@ public final class ParameterNode {
   private Optional<ArchivedRowRestore> archivedRows(
       CheckpointStore store, CheckpointInfo checkpoint) {
     ArchivedRowRestore.Tables tables =
-        new ArchivedRowRestore.Tables(job, loop, operations.channel(), options.servers());
+        new ArchivedRowRestore.Tables(
+            job, loop, operations.channel(), operations::holders, options.servers());
     return Optional.of(archivesOf(store))
         .filter(archives -> !archives.isEmpty())
-        .map(archives -> new ArchivedRowRestore(tables, checkpoint, archives));
+        .map(archives -> new ArchivedRowRestore(tables, store, checkpoint, archives));
   }
 
   /** The archive of {@code store}. An application's wrapper may hide any store of this node. */

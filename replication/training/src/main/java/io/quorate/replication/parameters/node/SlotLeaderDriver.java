@@ -8,6 +8,7 @@ import io.quorate.core.future.FailureInspector;
 import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.transport.failure.NoServiceException;
 import io.quorate.core.transport.failure.NotListeningException;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.parameters.core.ParameterJobSettings;
 import io.quorate.replication.parameters.core.ParameterRequest;
 import io.quorate.replication.parameters.core.ParameterResponse;
@@ -108,6 +109,11 @@ final class SlotLeaderDriver implements ParameterMessenger.Role {
     initialRowsCheck.begin(base, archived, nowNanos());
     tick();
     return running;
+  }
+
+  /** The older checkpoint from which the leader has begun, if the rows of the base are lost. */
+  Optional<CheckpointInfo> fallback() {
+    return initialRowsCheck.fallback();
   }
 
   long term() {
