@@ -16,8 +16,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
  * thread-safe as the archive, and the other methods are thread-safe.
  */
 final class ArchivePinUploader {
-  /** The checkpoints of one turn. Uploads of checkpoints wait meanwhile. */
-  private static final int MAX_TURN = 32;
+  /** The checkpoints of one turn. Uploads wait meanwhile, and a first pin takes 36 requests. */
+  private static final int MAX_TURN = 4;
 
   private final ArchiveCheckpointIndex archived;
   private final ArchivePinTable pins;

@@ -101,8 +101,6 @@ class ArchivePinsTest {
             "quorate-pin-1-claim-3-2=1 000000000001-trainer 1 claim-3-2",
             "quorate-pin-1-claim-4-1=1 000000000001-trainer 1 claim-4-1",
             "quorate-pin-1-claim-5-2=1 000000000001-trainer 1 claim-5-2",
-            "quorate-pin-1-claim-6-2=1 000000000001-trainer 1 claim-6-2",
-            "quorate-pin-1-claim-7-2=1 000000000001-trainer 1 claim-7-2",
             "quorate-pin-1-1=1 000000000001-trainer 1 1",
             "quorate-pin-1-6e4296ee777f4e36=1 000000000001-trainer 1 holder best",
             "quorate-pin-1-2=1 000000000001-trainer 1 2");
@@ -181,7 +179,7 @@ class ArchivePinsTest {
   @Test
   void a_holder_that_pins_during_the_first_pin_of_another_gets_a_pin_of_its_own()
       throws IOException {
-    for (int write = 0; write < 10; write++) {
+    for (int write = 0; write < 8; write++) {
       CheckpointId id = CheckpointId.parse("00000000010" + write + "-trainer");
       beforeWrite(write, () -> table().pin(id, "evaluation", true));
       table().pin(id, "release", true);
@@ -210,7 +208,7 @@ class ArchivePinsTest {
 
   @Test
   void one_unpin_removes_the_simultaneous_pins_of_one_holder_on_two_nodes() throws IOException {
-    for (int write = 0; write < 10; write++) {
+    for (int write = 0; write < 8; write++) {
       CheckpointId id = CheckpointId.parse("00000000010" + write + "-trainer");
       beforeWrite(
           write,
