@@ -38,10 +38,11 @@ import org.slf4j.LoggerFactory;
  * <p>Each node judges its own progress, and lists no uploads while they stall or keep failing. Two
  * nodes that decide at the same moment may both upload, which costs only the traffic.
  *
- * <p>Silence does not end an upload. A peer is asked again for as long as the transport keeps its
- * connection, as on a full link. Without a connection, a paused process looks like a lost machine,
- * so the wait has a limit, and applies only to a peer that is known to upload. To know that before
- * it closes, this node follows each peer from its first request for rows to the end of its uploads.
+ * <p>Silence does not end an upload. A peer that is known to upload is asked again for as long as
+ * the transport keeps its connection, as on a full link. Without a connection, a paused process
+ * looks like a lost machine, so that wait has a limit. To know the uploads before it closes, this
+ * node follows each peer from its first request for rows. Any other silent peer is asked again only
+ * if this node has an archive, while the peer is connected, and within the same limit.
  */
 final class PeerUploadMonitor implements TableRowRegistry.Peers {
   private static final Logger log = LoggerFactory.getLogger(PeerUploadMonitor.class);
@@ -65,8 +66,8 @@ final class PeerUploadMonitor implements TableRowRegistry.Peers {
     /** False if the peer has only been silent. */
     boolean isConfirmed;
 
-    /** The last time at which the peer had a connection. */
-    long connectedNanos;
+    /** The last time at which a confirmed peer had a connection; else the start of its silence. */
+    long sinceNanos;
   }
 
   private final NodeId self;
@@ -169,7 +170,7 @@ final class PeerUploadMonitor implements TableRowRegistry.Peers {
   /** Records that {@code peer} has a connection, and polls it until it needs no rows. */
   private Uploader follow(NodeId peer) {
     Uploader uploader = uploaders.computeIfAbsent(peer, _ -> new Uploader());
-    uploader.connectedNanos = scope.nowNanos();
+    uploader.sinceNanos = scope.nowNanos();
     if (polled.add(peer)) {
       scope.later(POLL_NANOS, () -> poll(peer));
     }
@@ -215,15 +216,21 @@ final class PeerUploadMonitor implements TableRowRegistry.Peers {
     boolean wasConnected = failure instanceof IndeterminateException || channel.isCrowded(peer);
     if (provesEnd(failure)) {
       uploaders.remove(peer);
-    } else if (wasConnected && (uploader != null || channel.hasArchive())) {
+    } else if (uploader == null) {
+      if (wasConnected && channel.hasArchive()) {
+        follow(peer);
+      }
+    } else if (uploader.isConfirmed && wasConnected) {
       follow(peer).newest = Optional.empty();
-    } else if (uploader == null || !uploader.isConfirmed) {
+    } else if (!uploader.isConfirmed && !wasConnected) {
       uploaders.remove(peer);
-    } else if (scope.nowNanos() - uploader.connectedNanos > ABSENCE_NANOS) {
-      log.warn("node that uploads rows stays unreachable, no longer waiting for it node={}", peer);
+    } else if (scope.nowNanos() - uploader.sinceNanos > ABSENCE_NANOS) {
+      log.warn("node that may upload rows stays silent, no longer waiting for it node={}", peer);
       uploaders.remove(peer);
     } else {
       uploader.newest = Optional.empty();
+      // Further steps now come from another master, whose checkpoints replace the upload.
+      uploader.isClosing = false;
     }
   }
 

@@ -30,9 +30,9 @@ import org.junit.jupiter.api.Test;
 class PeerUploadMonitorTest {
   private static final NodeId MASTER = NodeId.of("master");
   private static final Consumer<Request> SILENT = _ -> {};
-  private static final Consumer<Request> IDLE = answering(List.of());
+  private static final Consumer<Request> IDLE = answering(List.of(), false);
   private static final Consumer<Request> UPLOADING =
-      answering(List.of(new Upload("1-2-0", Claim.IS_SENDING)));
+      answering(List.of(new Upload("1-2-0", Claim.IS_SENDING)), false);
 
   private final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
   private final SimNode<PeerChannel> master = sim.node(MASTER, this::openMaster);
@@ -42,9 +42,9 @@ class PeerUploadMonitorTest {
   private Consumer<Request> behaviour = UPLOADING;
   private long step;
 
-  private static Consumer<Request> answering(List<Upload> uploads) {
+  private static Consumer<Request> answering(List<Upload> uploads, boolean isClosing) {
     return request ->
-        request.respond(SnapshotChannel.encodeBacklogs(List.of(new Backlog(uploads, false))));
+        request.respond(SnapshotChannel.encodeBacklogs(List.of(new Backlog(uploads, isClosing))));
   }
 
   private PeerChannel openMaster(Environment environment) {
@@ -95,10 +95,10 @@ class PeerUploadMonitorTest {
     openArchive();
     behaviour = SILENT;
     CompletableFuture<?> spare = beginClosing();
-    assertThat(endsWithin(spare, 300)).isFalse();
+    assertThat(endsWithin(spare, 60)).isFalse();
 
     behaviour = UPLOADING;
-    assertThat(endsWithin(spare, 60)).isFalse();
+    assertThat(endsWithin(spare, 300)).isFalse();
     behaviour = IDLE;
     assertThat(endsWithin(spare, 1)).isTrue();
   }
@@ -120,6 +120,25 @@ class PeerUploadMonitorTest {
 
     assertThat(endsWithin(spare, 115)).isFalse();
     assertThat(endsWithin(spare, 15)).isTrue();
+  }
+
+  @Test
+  void a_further_step_ends_the_wait_for_a_closing_master_only_once_it_is_unreachable() {
+    behaviour = answering(List.of(), true);
+    CompletableFuture<?> spare = beginClosing();
+    step++;
+    assertThat(endsWithin(spare, 10)).isFalse();
+
+    sim.network().isolate(MASTER);
+    assertThat(endsWithin(spare, 10)).isTrue();
+  }
+
+  @Test
+  void a_connected_peer_that_never_answers_or_requests_rows_is_not_awaited_for_good() {
+    openArchive();
+    behaviour = SILENT;
+
+    assertThat(endsWithin(beginClosing(), 180)).isTrue();
   }
 
   @Test
