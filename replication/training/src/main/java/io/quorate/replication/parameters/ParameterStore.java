@@ -46,10 +46,10 @@ import java.util.function.Supplier;
  * yourself only after {@link CheckpointStore#whenArchived} has completed on the master's node. A
  * master, or {@link #serve}, restores missing rows from the archive: at once if the nodes have
  * none, and otherwise after the step timeout. The nodes need room for twice their rows meanwhile.
- * If the archived rows are damaged, or still missing after the step timeout, the master logs an
- * error and resumes from the newest whole checkpoint in the archive. It fails if there is none, or
- * if a member of the cluster does not answer and may have the rows. {@link #serve} never uses an
- * older checkpoint.
+ * If the archived rows are damaged or missing, the master waits for nodes until the step timeout.
+ * It then logs an error, and resumes from the newest whole checkpoint in the archive. It fails if
+ * there is none, if the nodes have a newer one whole, or if a member of the cluster does not
+ * answer. {@link #serve} never uses an older checkpoint.
  */
 public final class ParameterStore implements Lifecycle {
   private final ParameterNode node;

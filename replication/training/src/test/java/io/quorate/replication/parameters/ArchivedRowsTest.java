@@ -11,6 +11,7 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.training.MemoryBucket;
@@ -516,6 +517,69 @@ class ArchivedRowsTest {
     }
 
     assertThat(finishOnNewMachines()).isEqualTo(1);
+  }
+
+  @Test
+  void a_master_does_not_list_the_checkpoint_that_it_has_skipped() {
+    damage(archiveThreeCheckpoints().getLast(), FIRST_ROWS);
+
+    try (SimulatedTables job = start(7, 2, STEPS)) {
+      job.master.wipe();
+      job.servesOnly = true;
+      job.master.restart();
+      assertThatThrownBy(() -> job.sim.await(job.served, LIMIT));
+      CheckpointStore led = job.master.service().store().lead(9, job.checkpoints);
+
+      assertThat(job.sim.await(led.latest(), LIMIT).orElseThrow().step()).isEqualTo(20);
+      assertThat(job.sim.await(led.list(), LIMIT))
+          .extracting(CheckpointInfo::step)
+          .containsExactly(20L);
+    }
+  }
+
+  @Test
+  void nodes_that_return_within_the_step_timeout_prevent_a_fallback_from_damaged_rows() {
+    trainAndArchive(10);
+    try (SimulatedTables job = start(2, 2, 20)) {
+      job.finish();
+      archive(job);
+      damage(bucket.list().getLast(), FIRST_ROWS);
+      job.sim.nodes().forEach(SimNode::kill);
+      job.addNode(2);
+      job.addNode(3);
+      job.steps = STEPS;
+      List<String> read = new ArrayList<>();
+      bucket.beforeRead = read::add;
+      job.master.restart();
+      job.sim.run(Duration.ofSeconds(30));
+      job.nodes.forEach(SimNode::restart);
+
+      assertThat(failureOf(job)).isEmpty();
+      assertThat(read).containsOnlyOnce("quorate-rows-0");
+    }
+  }
+
+  @Test
+  void a_job_does_not_skip_an_unarchived_checkpoint_that_is_whole_on_the_nodes() {
+    trainAndArchive(10);
+    try (SimulatedTables job = start(2, 2, 30)) {
+      bucket.beforeWrite =
+          _ -> {
+            throw new IllegalStateException("403 Forbidden");
+          };
+      job.finish();
+      for (SimNode<?> node : job.nodes) {
+        var storage = node.environment().storage();
+        storage.list("parameters/job-job").stream()
+            .filter(name -> name.matches("cut-\\d+-30-0"))
+            .forEach(name -> storage.delete("parameters/job-job/" + name));
+      }
+      job.sim.nodes().forEach(SimNode::kill);
+      job.steps = STEPS;
+      job.sim.nodes().forEach(SimNode::restart);
+
+      assertThat(failureOf(job)).contains("delete this checkpoint to resume from the previous one");
+    }
   }
 
   @Test

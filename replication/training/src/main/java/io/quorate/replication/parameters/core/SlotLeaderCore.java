@@ -140,6 +140,11 @@ public final class SlotLeaderCore {
     this.beganNanos = nowNanos;
   }
 
+  /** Returns whether the servers have all rows of a checkpoint after {@code snapshot}. */
+  public boolean hasRowsAfter(SnapshotId snapshot) {
+    return kept.stream().anyMatch(later -> later.compareTo(snapshot) > 0 && isCovered(later));
+  }
+
   /**
    * Starts from an {@code older} snapshot, since the initial rows are lost. Call this only while
    * the leader {@link #lacksRows}.

@@ -96,7 +96,7 @@ final class ArchivedRowRestore {
    * Fetches the dense part of the next older checkpoint that has rows in an archive, and prepares
    * their restore.
    *
-   * @return empty if there is none; fails while an unreachable node may have the rows of this one
+   * @return empty if there is none; fails if the nodes have, or may have, the rows of this one
    */
   CompletableFuture<Optional<ArchivedRowRestore>> previous() {
     return scope.call(() ->
@@ -105,7 +105,7 @@ final class ArchivedRowRestore {
                 found ->
                     found.isEmpty()
                         ? CompletableFuture.completedFuture(Optional.empty())
-                        : requireHolders().thenCompose(_ -> restoreOf(found.get())),
+                        : requireLost().thenCompose(_ -> restoreOf(found.get())),
                 scope));
   }
 
@@ -127,16 +127,21 @@ final class ArchivedRowRestore {
         .thenApply(older -> Optional.of(new ArchivedRowRestore(tables, store, older, archives)));
   }
 
-  private CompletableFuture<Void> requireHolders() {
+  private CompletableFuture<Void> requireLost() {
     return tables
         .holders
         .get()
         .thenCompose(
-            nodes -> FutureCombinators.all(nodes.stream().map(this::requireAnswer).toList()));
+            nodes -> FutureCombinators.values(nodes.stream().map(this::slotsOn).toList()))
+        .thenAccept(answers -> {
+          if (answers.stream().flatMapToInt(BitSet::stream).distinct().count() == job.slots) {
+            throw new RefusedException("the rows are on nodes that have not joined the job");
+          }
+        });
   }
 
   /** A node that keeps no rows refuses the question. */
-  private CompletableFuture<BitSet> requireAnswer(NodeId node) {
+  private CompletableFuture<BitSet> slotsOn(NodeId node) {
     return channel
         .slotsOn(node, snapshot, SnapshotChannel.TIMEOUT)
         .exceptionally(failure -> {

@@ -29,8 +29,9 @@ import org.slf4j.LoggerFactory;
  * pauses add up to the step timeout, unless the archived rows are unusable.
  *
  * <p>If the rows are damaged or missing in the archive too, a leader that trains falls back to an
- * older archived checkpoint. A leader that only serves fails instead: it never replaces the newest
- * checkpoint, so readers would combine that dense part with older rows.
+ * older archived checkpoint, once the nodes have had a step timeout to start. A leader that only
+ * serves fails instead: it never replaces the newest checkpoint, so readers would combine that
+ * dense part with older rows.
  */
 final class InitialRowsCheck {
   private static final Logger log = LoggerFactory.getLogger(InitialRowsCheck.class);
@@ -80,7 +81,7 @@ final class InitialRowsCheck {
   /** True during a restore, and during the search for an older checkpoint. */
   private boolean isRestoring;
 
-  /** True once the archive is known to lack the rows. */
+  /** True once the archive is known to lack the rows, or to have damaged ones. */
   private boolean isAbsent;
 
   /** The reason why the last restore has failed; empty if it has not. */
@@ -185,25 +186,25 @@ final class InitialRowsCheck {
       if (waitedNanos > nanosBeforeRestore(restore.get())) {
         restoreRows(restore.get());
       }
-    } else if (waitedNanos > (differs ? GATHERING_NANOS : timeoutNanos)) {
-      String problem =
-          "the rows of the newest checkpoint, "
-              + base
-              + ", cannot be restored: the nodes here, "
-              + nodes
-              + ", do not have all of them; start the nodes that have them, or delete this"
-              + " checkpoint to resume from the previous one"
-              + why();
-      if (differs) {
-        outcome = Optional.of(problem);
-      } else {
-        fallBack(problem, "the nodes and the archive lack its rows");
-      }
+    } else if (differs && waitedNanos > GATHERING_NANOS) {
+      outcome = Optional.of(missingOn(nodes));
+    } else if (!differs && (waitedNanos > timeoutNanos || fallback.isPresent())) {
+      fallBack(restoreProblem.isEmpty() ? missingOn(nodes) : restoreProblem);
     }
   }
 
+  private String missingOn(List<NodeId> nodes) {
+    return "the rows of the newest checkpoint, "
+        + base
+        + ", cannot be restored: the nodes here, "
+        + nodes
+        + ", do not have all of them; start the nodes that have them, or delete this"
+        + " checkpoint to resume from the previous one"
+        + why();
+  }
+
   /** Continues with an older checkpoint, or else fails with {@code problem}. */
-  private void fallBack(String problem, String logged) {
+  private void fallBack(String problem) {
     String failed = skipped.isEmpty() ? problem : skipped + "; older archived rows are damaged";
     if (!trains || restore.isEmpty()) {
       outcome = Optional.of(failed);
@@ -222,17 +223,18 @@ final class InitialRowsCheck {
           if (failure != null) {
             String reason = FailureInspector.reason(failure);
             outcome = Optional.of(failed + "; no older checkpoint is used, since " + reason);
-          } else if (older.isEmpty()) {
+          } else if (older.isEmpty() || core.hasRowsAfter(older.get().snapshot())) {
             outcome = Optional.of(failed);
           } else {
             log.error(
-                "checkpoint unusable, steps are repeated from an older one job={} id={} older={}"
-                    + " step={} reason={}",
+                "checkpoint has lost its rows, resuming from an older one job={} id={} step={}"
+                    + " older={} olderStep={} reason={}",
                 job.name,
                 unusable.checkpoint().id(),
+                unusable.checkpoint().step(),
                 older.get().checkpoint().id(),
                 older.get().checkpoint().step(),
-                logged);
+                restoreProblem.isEmpty() ? "the archive lacks them" : "they are damaged");
             skipped = skipped.isEmpty() ? problem : skipped;
             beginFrom(older.get());
           }
@@ -276,14 +278,16 @@ final class InitialRowsCheck {
   private void restored(CheckpointId id, Boolean hasRows, Throwable failure) {
     isRestoring = false;
     restoreProblem = failure == null ? "" : FailureInspector.reason(failure);
-    if (ArchivedRowRestore.isDamage(failure)) {
-      fallBack(
+    boolean isDamaged = ArchivedRowRestore.isDamage(failure);
+    if (isDamaged) {
+      log.error("archived rows unusable job={} id={} reason={}", job.name, id, restoreProblem);
+      restoreProblem =
           "the archived rows of the newest checkpoint, "
               + id
               + ", cannot be restored: "
               + restoreProblem
-              + "; delete this checkpoint to resume from the previous one",
-          restoreProblem);
+              + "; delete this checkpoint to resume from the previous one";
+      outcome = trains ? outcome : Optional.of(restoreProblem);
     } else if (failure instanceof TrainingException) {
       outcome = Optional.of(restoreProblem);
     } else if (failure != null && pausedNanos > timeoutNanos) {
@@ -298,7 +302,7 @@ final class InitialRowsCheck {
       pausedNanos += pauseNanos();
       log.warn("rows not restored from the archive job={} reason={}", job.name, restoreProblem);
     }
-    isAbsent = failure == null && !hasRows;
+    isAbsent = isDamaged || (failure == null && !hasRows);
     // The time of a restore does not count as a wait for nodes.
     waits = isAbsent;
   }

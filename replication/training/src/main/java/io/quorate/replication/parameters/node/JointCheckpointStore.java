@@ -19,6 +19,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
 
 /**
  * The checkpoints of a job with tables. Each names the corresponding snapshot of the rows. The rows
@@ -52,6 +53,9 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
 
   private int again;
 
+  /** Selects the checkpoints that {@link #latest} has skipped, since their rows are lost. */
+  private volatile Predicate<CheckpointInfo> isSkipped = _ -> false;
+
   JointCheckpointStore(
       CheckpointStore store, SlotLeaderDriver leader, EventLoop loop, String job, Start start) {
     this.store = store;
@@ -79,12 +83,21 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
     start.takeOver.run();
     return leader
         .begin(base, snapshotsOf(all, job), newest.flatMap(start.archived))
-        .thenApply(running -> leader.fallback().or(() -> newest))
+        .thenApply(running -> leader.fallback().map(older -> skipTo(older, newest.orElseThrow())).or(() -> newest))
         .thenCompose(begun ->
             start
                 .imports
                 .apply(begun.map(info -> snapshotOf(info, job)).orElse(base).step())
                 .thenApply(imported -> begun.map(JointCheckpointStore::plain)));
+  }
+
+  private CheckpointInfo skipTo(CheckpointInfo older, CheckpointInfo newest) {
+    isSkipped =
+        info ->
+            info.id().compareTo(older.id()) > 0
+                && info.id().compareTo(newest.id()) <= 0
+                && StateShardCodec.jobOf(info).equals(Optional.of(job));
+    return older;
   }
 
   static SnapshotId snapshotOf(CheckpointInfo checkpoint, String job) {
@@ -173,9 +186,10 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
     return store.read(checkpoint, shard, out);
   }
 
+  /** Omits skipped checkpoints, so that the master does not choose one as the best. */
   @Override
   public CompletableFuture<List<CheckpointInfo>> list() {
-    return store.list().thenApply(all -> all.stream().map(JointCheckpointStore::plain).toList());
+    return store.list().thenApply(all -> all.stream().filter(isSkipped.negate()).map(JointCheckpointStore::plain).toList());
   }
 
   @Override
