@@ -58,9 +58,11 @@ final class ModelCatalog {
   }
 
   private final ConsistentStore<String, byte[]> store;
+  private final OutcomeStore outcomes;
 
-  ModelCatalog(ConsistentStore<String, byte[]> store) {
+  ModelCatalog(ConsistentStore<String, byte[]> store, OutcomeStore outcomes) {
     this.store = store;
+    this.outcomes = outcomes;
   }
 
   CompletableFuture<Scan<String, byte[]>> scan(Read mode) {
@@ -127,7 +129,10 @@ final class ModelCatalog {
     }
   }
 
-  /** As {@link #update(String, UnaryOperator)}, in one step with the verdict on a version. */
+  /**
+   * As {@link #update(String, UnaryOperator)}, in one step with the verdict on a version. A release
+   * that {@code change} begins gets an id that no stored outcomes have.
+   */
   CompletableFuture<Standing> update(String name, String version, UnaryOperator<Standing> change) {
     return read(name)
         .thenCompose(now ->
@@ -143,9 +148,20 @@ final class ModelCatalog {
     if (next.equals(before)) {
       return CompletableFuture.completedFuture(next);
     }
-    return replacing(now, next.entry())
-        .thenApply(all -> putting(all, name, next.verdict()).evenIfFull())
-        .thenCompose(all -> commit(all, next, () -> update(name, version, change)));
+    return numbered(now, next.entry())
+        .thenCompose(entry ->
+            replacing(now, entry)
+                .thenApply(all -> putting(all, name, next.verdict()).evenIfFull())
+                .thenCompose(
+                    all -> commit(all, next.with(entry), () -> update(name, version, change))));
+  }
+
+  private CompletableFuture<ModelEntry> numbered(Stored now, ModelEntry next) {
+    return next.releases() == now.entry().releases()
+        ? CompletableFuture.completedFuture(next)
+        : outcomes
+            .unusedRelease(next.name(), next.releases(), now.mode())
+            .thenApply(next::renumbered);
   }
 
   CompletableFuture<Optional<GateVerdict>> verdict(ModelEntry entry, String version, Read mode) {

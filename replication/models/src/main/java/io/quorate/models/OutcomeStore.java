@@ -51,9 +51,12 @@ final class OutcomeStore {
     return "outcomes/" + name + "/";
   }
 
+  private static String prefixOf(String name, long release) {
+    return prefixOf(name) + String.format(Locale.ROOT, "%019d/", release);
+  }
+
   private static String keyOf(String name, TrialId trial) {
-    return prefixOf(name)
-        + String.format(Locale.ROOT, "%019d/%s", trial.release(), trial.version());
+    return prefixOf(name, trial.release()) + trial.version();
   }
 
   /** Completes once the stored sums include the upload. May be repeated after any failure. */
@@ -113,6 +116,22 @@ final class OutcomeStore {
             FutureCombinators.each(
                 scan.items().reversed().stream().skip(trials).map(Scan.Item::key).toList(),
                 store::delete));
+  }
+
+  /**
+   * Any thread: the lowest id, from {@code release} on, that is above those of all stored sums. A
+   * merging restore sets a model's count of releases back, and keeps the sums of the later ones.
+   */
+  CompletableFuture<Long> unusedRelease(String name, long release, Read mode) {
+    return store
+        .scan(prefixOf(name, release), prefixOf(name, Long.MAX_VALUE), 10 * KEPT_TRIALS, mode)
+        .thenApply(scan ->
+            scan.items().isEmpty() ? release : releaseOf(name, scan.items().getLast().key()) + 1);
+  }
+
+  private static long releaseOf(String name, String key) {
+    int from = prefixOf(name).length();
+    return Long.parseLong(key.substring(from, key.indexOf('/', from)));
   }
 
   /** Any thread: returns whether this member has sums of a trial. */

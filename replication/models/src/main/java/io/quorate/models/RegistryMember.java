@@ -34,8 +34,8 @@ final class RegistryMember {
     this.context = context;
     ConsistentStore<String, byte[]> store =
         cluster.store(ModelRegistry.NAME, Codec.STRING, Codec.BYTES);
-    this.catalog = new ModelCatalog(store);
     this.outcomes = new OutcomeStore(store, scope);
+    this.catalog = new ModelCatalog(store, outcomes);
     this.files = new VersionCheckpointStore(context, local, checkpoints, catalog);
     this.follower = new ModelCatalogFollower(context.environment(), scope, catalog, context.copy());
     scope.execute(follower::begin);

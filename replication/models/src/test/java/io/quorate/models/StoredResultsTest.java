@@ -2,14 +2,18 @@ package io.quorate.models;
 
 import static io.quorate.models.Replicas.MODEL;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.resilience.Deadline;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -135,6 +139,47 @@ class StoredResultsTest {
       node.await(node.registry().shutdown());
       assertThat(Duration.ofNanos(node.sim.nowNanos() - beganNanos))
           .isLessThan(Duration.ofSeconds(4));
+    }
+  }
+
+  /** Splits the users, and reports the same outcome for 100 answers. Returns their receipts. */
+  private static List<String> splitWithOutcome(ScoredNode<Integer> node, double outcome) {
+    ModelRegistry<Integer, Integer> registry = node.registry();
+    node.await(registry.split(MODEL, "two", 50));
+    List<String> receipts =
+        IntStream.range(0, 100)
+            .mapToObj(i -> node.await(registry.answer(MODEL, "user " + i, 1, Deadline.none())))
+            .map(ModelRegistry.Answer::receipt)
+            .toList();
+    assertThat(receipts).allMatch(receipt -> registry.reportOutcome(MODEL, receipt, outcome));
+    node.sim.run(Duration.ofSeconds(10));
+    return receipts;
+  }
+
+  @Test
+  void a_split_that_is_repeated_after_a_merging_restore_has_only_its_own_outcomes() {
+    try (ScoredNode<Integer> node = new ScoredNode<>(Map.of("one", i -> i, "two", i -> i))) {
+      node.await(node.registry().release(MODEL, "one"));
+      ByteArrayOutputStream archive = new ByteArrayOutputStream();
+      node.await(node.store().backup(archive));
+      List<String> formerReceipts = splitWithOutcome(node, 0);
+      node.await(node.store().restore(new ByteArrayInputStream(archive.toByteArray())));
+      node.sim.run(Duration.ofSeconds(10));
+
+      splitWithOutcome(node, 1);
+
+      assertThat(node.await(node.registry().results(MODEL)).outcomes())
+          .extracting(
+              ModelResults.Outcomes::version,
+              ModelResults.Outcomes::isRunning,
+              ModelResults.Outcomes::mean)
+          .containsExactly(
+              tuple("one", false, 0.0),
+              tuple("two", false, 0.0),
+              tuple("one", true, 1.0),
+              tuple("two", true, 1.0));
+      assertThat(formerReceipts)
+          .noneMatch(receipt -> node.registry().reportOutcome(MODEL, receipt, 0));
     }
   }
 

@@ -212,6 +212,22 @@ public record ModelEntry(
         name, versions, main, previous, Optional.of(next), next.id(), history, probation);
   }
 
+  /** Gives the release that has just begun a higher id. */
+  public ModelEntry renumbered(long id) {
+    VersionRollout now = release.orElseThrow();
+    VersionRollout next =
+        new VersionRollout(
+            id,
+            now.version(),
+            now.options(),
+            now.stays(),
+            now.loading(),
+            now.percent(),
+            now.wave());
+    return new ModelEntry(
+        name, versions, main, previous, Optional.of(next), id, history, probation);
+  }
+
   /** Takes the next step of the release. The first version of a model gets all users at once. */
   public ModelEntry advanced(long wallMillis) {
     VersionRollout now = release.orElseThrow();

@@ -7,7 +7,7 @@ import java.util.Optional;
 /**
  * The rollout of a version to all users, or to a fixed share of the users.
  *
- * @param id counts the releases of a model
+ * @param id increases with each release of a model
  * @param stays true if the version remains at its only step
  * @param loading true until the replicas have loaded the version
  * @param percent the present share of the users
