@@ -18,6 +18,8 @@ import io.quorate.core.admin.Recoverable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.argument.Text;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.future.AsyncStepLoops;
+import io.quorate.core.future.FutureCombinators;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -51,6 +53,18 @@ final class CoordinationOperations implements Operable {
 
   /** Exists from the first write of a whole restore until such a restore has succeeded. */
   private static final byte[] RESTORING = Codec.STRING.encode("cluster/restoring");
+
+  /**
+   * Has a key for each topic that has got its options from an archive. The key's version identifies
+   * the latest such restore. The Spring Boot adapter reads these keys, and watches {@link
+   * #ALL_MARKED}.
+   */
+  private static final String RESTORED_TOPICS = "topic-restored/";
+
+  /** Is written after the keys of all topics of a restore. No topic has this name. */
+  private static final String ALL_MARKED = "*";
+
+  private static final int MARKS_PER_WRITE = 100;
 
   private final ConsistentStore<byte[], byte[]> all;
   private final ConsistentStore<String, String> owners;
@@ -88,6 +102,7 @@ final class CoordinationOperations implements Operable {
         Report.of("group", Coordination.GROUP)
             .with("backup", true)
             .with("selects", true)
+            .with("marksTopics", true)
             .with("jobs", jobs.report()));
   }
 
@@ -103,6 +118,7 @@ final class CoordinationOperations implements Operable {
                       .with("holder", found.map(Versioned::value)));
       case "release" -> release(arguments, RELEASE_ATTEMPTS);
       case "begin-restore" -> beginRestore(arguments.flag("whole"));
+      case "mark-topics" -> markRestored(arguments.texts("topics"));
       case "end-restore" -> all.delete(RESTORING).thenApply(done -> Report.EMPTY);
       case "restores" ->
           all.get(INHERITED)
@@ -122,6 +138,20 @@ final class CoordinationOperations implements Operable {
     return (whole ? marks.put(RESTORING, new byte[0]) : marks)
         .commit()
         .thenApply(done -> Report.EMPTY);
+  }
+
+  private CompletableFuture<Report> markRestored(List<String> topics) {
+    return FutureCombinators.each(AsyncStepLoops.batches(topics, MARKS_PER_WRITE), this::mark)
+        .thenCompose(_ -> mark(List.of(ALL_MARKED)))
+        .thenApply(_ -> Report.EMPTY);
+  }
+
+  private CompletableFuture<?> mark(List<String> topics) {
+    var marks = view(RESTORED_TOPICS, Codec.STRING).transaction().evenIfFull();
+    for (String topic : topics) {
+      marks = marks.put(topic, "restored");
+    }
+    return marks.commit();
   }
 
   private <V> ConsistentStore<String, V> view(String prefix, Codec<V> values) {

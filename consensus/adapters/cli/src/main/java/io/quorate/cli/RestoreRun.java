@@ -6,11 +6,14 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.future.FutureCombinators;
+import io.quorate.core.status.ClusterSurvey;
 import io.quorate.core.status.ReportedComponent;
 import io.quorate.core.status.ReportedRaftGroup;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
@@ -119,6 +122,10 @@ final class RestoreRun {
    * @param emptied further components whose data is deleted
    */
   void write(boolean replace, List<ReportedComponent> emptied) throws IOException {
+    // A merge leaves the options of existing topics as they are. But a failed restore may have
+    // created these topics, and only a whole one leaves a record of its failure.
+    Set<String> keptTopics =
+        replace || !targets.isWhole() || followsFailure() ? Set.of() : chosenTopics();
     mark("begin-restore");
     try {
       if (replace) {
@@ -137,6 +144,7 @@ final class RestoreRun {
         }
         send(layer::includes, replace);
       }
+      markTopicsExcept(keptTopics);
       if (!targets.in(ArchiveLayer.SCANNED).isEmpty()) {
         session.pause(MAX_CLOCK_SKEW);
       }
@@ -168,6 +176,43 @@ final class RestoreRun {
         .inventory()
         .coordination()
         .ifPresent(part -> session.act(part, action, Report.of("whole", targets.isWhole())));
+  }
+
+  private boolean followsFailure() {
+    return targets
+        .inventory()
+        .coordination()
+        .filter(part -> session.act(part, "restores", Report.EMPTY).flag("unfinished"))
+        .isPresent();
+  }
+
+  /** The names of the existing topics that this restore covers. */
+  private Set<String> chosenTopics() {
+    Set<String> names = new TreeSet<>();
+    for (ReportedComponent bus : targets.in(ArchiveLayer.TOPICS)) {
+      List<String> only = targets.arguments(bus.title()).texts("only");
+      session.act(bus, "topics", Report.EMPTY).reports("topics").stream()
+          .map(topic -> topic.text("topic"))
+          .filter(name -> only.isEmpty() || only.contains(name))
+          .forEach(names::add);
+    }
+    return names;
+  }
+
+  /** Records the topics with the archive's options, so that applications apply their settings. */
+  private void markTopicsExcept(Set<String> kept) {
+    List<String> restored = chosenTopics().stream().filter(name -> !kept.contains(name)).toList();
+    if (!targets.in(ArchiveLayer.TOPICS).isEmpty()) {
+      ClusterSurvey survey = targets.inventory().survey();
+      // Nodes of 0.4.0 lack the action.
+      survey
+          .components(part ->
+              part.kind().equals("coordination") && part.fields().containsKey("marksTopics"))
+          .stream()
+          .findFirst()
+          .map(survey::best)
+          .ifPresent(part -> session.act(part, "mark-topics", Report.of("topics", restored)));
+    }
   }
 
   private void clear(ReportedComponent part) {

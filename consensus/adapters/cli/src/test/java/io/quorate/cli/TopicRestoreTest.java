@@ -4,8 +4,11 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.core.MemoryBudget;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.Retention;
@@ -29,7 +32,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Restores topics with large messages, or with messages that were settled out of order. */
+/** Restores topics with large messages, messages that were settled out of order, or options. */
 @Tag("slow")
 class TopicRestoreTest {
   private static final TopicOptions ONE_PARTITION =
@@ -137,6 +140,42 @@ class TopicRestoreTest {
 
     assertThat(billedAfterRestore())
         .isEqualTo(IntStream.range(0, 40).mapToObj(i -> "order " + i).toList());
+  }
+
+  /** Restores the source's own archive, and returns the keys that it writes for applications. */
+  private List<String> markedBy(String options) {
+    var marks =
+        source
+            .on(1)
+            .cluster()
+            .coordination()
+            .all()
+            .view(Codec.STRING.encode("topic-restored/"), Codec.STRING, Codec.STRING);
+    long before = source.await(marks.scanAll(10, Read.LINEARIZABLE)).index();
+    source.quorate("restore " + archive() + " " + options + " --execute").text();
+    return source.await(marks.scanAll(10, Read.LINEARIZABLE)).items().stream()
+        .filter(item -> item.version() > before)
+        .map(Scan.Item::key)
+        .toList();
+  }
+
+  @Test
+  void a_restore_marks_the_topics_that_may_have_got_the_options_of_the_archive()
+      throws IOException {
+    source.await(bus(source).create("mails", ONE_PARTITION));
+    source.await(bus(source).create("orders", ONE_PARTITION));
+    backUp();
+
+    assertThat(markedBy("--replace")).containsExactly("*", "mails", "orders");
+    assertThat(markedBy("--replace --only=topic/orders")).containsExactly("*", "orders");
+    assertThat(markedBy("--merge")).containsExactly("*");
+    source.await(bus(source).delete("mails"));
+    assertThat(markedBy("--merge")).containsExactly("*", "mails");
+
+    // A failed restore leaves this key, and may have created the topics.
+    byte[] unfinished = Codec.STRING.encode("cluster/restoring");
+    source.await(source.on(1).cluster().coordination().all().put(unfinished, new byte[0]));
+    assertThat(markedBy("--merge")).containsExactly("*", "mails", "orders");
   }
 
   private static byte[] scan(int number) {

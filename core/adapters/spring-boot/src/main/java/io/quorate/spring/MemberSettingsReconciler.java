@@ -84,9 +84,9 @@ final class MemberSettingsReconciler implements AutoCloseable {
     return topics;
   }
 
-  /** The cluster's record of the settings of each topic; see {@link TopicSettingsReconciler}. */
-  ConsistentStore<String, String> topicSettings() {
-    return remote.all().view(Codec.STRING.encode("topic-settings/"), Codec.STRING, Codec.STRING);
+  /** Applies settings to the topics of {@code bus}, and remembers them in this cluster. */
+  TopicSettingsReconciler topicSettings(ReplicatedTopics bus) {
+    return new TopicSettingsReconciler(bus, remote);
   }
 
   private CompletableFuture<?> apply() {

@@ -27,7 +27,9 @@ import org.springframework.util.ClassUtils;
  * <p>Another {@code kind}, {@code partitions} or {@code compacted} than an existing topic has fails
  * the start, or keeps the application unready. For the other settings, the cluster remembers each
  * value and applies only a new one, so older settings undo neither a newer deployment nor a call of
- * {@code MessageBus.change}. The log shows the remaining differences.
+ * {@code MessageBus.change}. The log shows the remaining differences. When a restore has given a
+ * topic the options of an archive, the settings apply again, except those that would keep fewer
+ * messages.
  *
  * @since 0.4.0
  */
@@ -123,10 +125,8 @@ public final class QuorateTopics {
 
   /** Empty on the application's own bus, which may have no cluster to remember the settings. */
   Optional<TopicSettingsReconciler> settings() {
-    return bus instanceof ReplicatedTopics && beans.containsBean("quorateTopics")
-        ? Optional.of(
-            new TopicSettingsReconciler(
-                bus, beans.getBean(MemberSettingsReconciler.class).topicSettings()))
+    return bus instanceof ReplicatedTopics replicated && beans.containsBean("quorateTopics")
+        ? Optional.of(beans.getBean(MemberSettingsReconciler.class).topicSettings(replicated))
         : Optional.empty();
   }
 

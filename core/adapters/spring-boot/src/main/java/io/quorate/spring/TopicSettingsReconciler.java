@@ -1,13 +1,19 @@
 package io.quorate.spring;
 
+import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.Versioned;
+import io.quorate.consensus.store.WatchOptions;
+import io.quorate.core.Registration;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Overflow;
 import io.quorate.core.pubsub.Redelivery;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.TopicOptions;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -22,10 +28,22 @@ import org.slf4j.LoggerFactory;
  * settings of a topic are only recorded, since they may be older than its options. A setting that
  * is not stated changes nothing, since another application may own the topic.
  *
- * <p>The record of a topic has one line {@code SETTING=VALUE} for each value.
+ * <p>A restore may give a topic the options of an archive, and then writes the key {@code
+ * topic-restored/NAME}. The newest value of each setting then applies once more, unless it would
+ * keep fewer messages: the archive's limit may be an operator's, and the restored messages may need
+ * it.
+ *
+ * <p>The record {@code topic-settings/NAME} has one line {@code SETTING=VALUE} for each value, the
+ * oldest first. A line {@code @VERSION SETTING=VALUE} says that a value has been compared with the
+ * topic since the restore key got that version.
  */
 final class TopicSettingsReconciler {
   private static final Logger log = LoggerFactory.getLogger(TopicSettingsReconciler.class);
+  private static final String LOCK = "quorate-topic-settings";
+  private static final Duration LOCK_TIMEOUT = Duration.ofSeconds(10);
+
+  /** The key that a restore writes after those of its topics. */
+  private static final String ALL_MARKED = "*";
 
   /** The settings that an existing topic can change. Their names are stored. */
   enum Setting {
@@ -59,42 +77,132 @@ final class TopicSettingsReconciler {
     }
   }
 
+  /**
+   * The cluster's record of one topic.
+   *
+   * @param restore the version of the topic's restore key; empty if it was never restored
+   */
+  private record History(List<String> lines, Optional<Long> restore) {
+    boolean isNew(String value) {
+      return !lines.contains(value);
+    }
+
+    /**
+     * Returns whether {@code value} is its setting's newest, and has not met the restored topic.
+     */
+    boolean isDue(String value) {
+      String setting = value.substring(0, value.indexOf('=') + 1);
+      Optional<String> newest =
+          lines.reversed().stream().filter(line -> line.startsWith(setting)).findFirst();
+      return newest.filter(value::equals).flatMap(this::markOf).filter(this::isNew).isPresent();
+    }
+
+    Optional<String> markOf(String value) {
+      return restore.map(version -> "@" + version + " " + value);
+    }
+
+    boolean isMarkOfOtherRestore(String line) {
+      return line.startsWith("@") && markOf("").filter(line::startsWith).isEmpty();
+    }
+
+    boolean applies(Setting setting, TopicDeclaration topic, TopicOptions existing) {
+      String value = setting.lineOf(topic.options());
+      return topic.stated().contains(setting)
+          && (isNew(value) || (isDue(value) && overrides(setting, topic, existing)));
+    }
+
+    /** Returns whether a known value replaces that of a restored topic. */
+    private boolean overrides(Setting setting, TopicDeclaration topic, TopicOptions restored) {
+      TopicOptions stated = topic.options();
+      Retention own = stated.retention();
+      return switch (setting) {
+        case MAX_MESSAGES -> own.maxMessages() > restored.retention().maxMessages();
+        case MAX_SIZE -> own.maxBytes() > restored.retention().maxBytes();
+        case MAX_AGE -> own.maxAge().compareTo(restored.retention().maxAge()) > 0;
+        case OVERFLOW ->
+            stated.overflow() == Overflow.REFUSE && restored.overflow() != Overflow.REFUSE;
+        case MAX_MESSAGE_SIZE ->
+            stated.maxMessageBytes() > restored.maxMessageBytes()
+                && (stated.maxMessageBytes() <= restored.retention().maxBytes()
+                    || applies(Setting.MAX_SIZE, topic, restored));
+        case MAX_DELIVERIES ->
+            stated.redelivery().maxDeliveries() > restored.redelivery().maxDeliveries();
+        case DEAD_LETTER_TOPIC -> !setting.lineOf(stated).equals(setting.lineOf(restored));
+      };
+    }
+  }
+
   private final MessageBus bus;
+  private final Coordination coordination;
   private final ConsistentStore<String, String> records;
+  private final ConsistentStore<String, String> restores;
 
-  TopicSettingsReconciler(MessageBus bus, ConsistentStore<String, String> records) {
+  TopicSettingsReconciler(MessageBus bus, Coordination coordination) {
     this.bus = bus;
-    this.records = records;
+    this.coordination = coordination;
+    this.records = view("topic-settings/");
+    this.restores = view("topic-restored/");
   }
 
-  /** Applies the new values of {@code topic}, and then records them. May be repeated. */
+  private ConsistentStore<String, String> view(String prefix) {
+    return coordination.all().view(Codec.STRING.encode(prefix), Codec.STRING, Codec.STRING);
+  }
+
+  /** Calls {@code listener} after each restore of topics, and whenever one may have been missed. */
+  Registration watchRestores(Runnable listener) {
+    return restores.watch(WatchOptions.key(ALL_MARKED), _ -> listener.run());
+  }
+
+  /** Identifies the latest restore of topics that has ended; 0 if there was none. */
+  CompletableFuture<Long> lastRestore() {
+    return restores.get(ALL_MARKED).thenApply(found -> found.map(Versioned::version).orElse(0L));
+  }
+
+  /** Applies the new or due values of {@code topic}, and then records them. May be repeated. */
   CompletableFuture<?> apply(TopicDeclaration topic) {
-    return records
+    return restores
         .get(topic.name())
-        .thenCompose(found -> {
-          Optional<String> known = found.map(entry -> entry.value());
-          if (known.isEmpty()) {
-            return record(topic);
-          }
-          Set<String> lines = known.get().lines().collect(Collectors.toSet());
-          List<Setting> changed =
-              topic.stated().stream()
-                  .filter(setting -> !lines.contains(setting.lineOf(topic.options())))
-                  .toList();
-          return changed.isEmpty() ? CompletableFuture.allOf() : change(topic, changed);
-        });
+        .thenCompose(mark ->
+            records
+                .get(topic.name())
+                .thenCompose(found -> {
+                  List<String> lines = found.map(Versioned::value).orElse("").lines().toList();
+                  History history = new History(lines, mark.map(Versioned::version));
+                  return found.isEmpty() ? record(topic, history) : apply(topic, history);
+                }));
   }
 
-  private CompletableFuture<Void> change(TopicDeclaration topic, List<Setting> changed) {
+  private CompletableFuture<Void> apply(TopicDeclaration topic, History history) {
+    if (valuesOf(topic).anyMatch(history::isDue)) {
+      // All processes react to a restore at once, and each change writes all options.
+      return coordination.lock(LOCK).withLock(LOCK_TIMEOUT, _ -> change(topic, history));
+    }
+    return valuesOf(topic).anyMatch(history::isNew)
+        ? change(topic, history)
+        : CompletableFuture.allOf();
+  }
+
+  private static Stream<String> valuesOf(TopicDeclaration topic) {
+    return topic.stated().stream().map(setting -> setting.lineOf(topic.options()));
+  }
+
+  private CompletableFuture<Void> change(TopicDeclaration topic, History history) {
     return bus.topics(topic.name())
         .thenCompose(found -> {
           if (found.isEmpty()) {
-            return record(topic);
+            return record(topic, history);
           }
           TopicOptions existing = found.getFirst().options();
           if (!topic.acceptsPartitionsOf(existing) && topic.conflictWith(existing).isPresent()) {
             // The creation fails the start, which must leave the topic as it is.
             return CompletableFuture.allOf();
+          }
+          List<Setting> changed =
+              Stream.of(Setting.values())
+                  .filter(setting -> history.applies(setting, topic, existing))
+                  .toList();
+          if (changed.isEmpty()) {
+            return record(topic, history);
           }
           TopicOptions wish = merge(existing, topic, changed);
           return bus.change(topic.name(), wish)
@@ -103,7 +211,7 @@ final class TopicSettingsReconciler {
                       "quorate.topics changed a topic topic={} settings={}",
                       topic.name(),
                       changed.stream().map(setting -> setting.lineOf(wish)).toList()))
-              .thenCompose(_ -> record(topic));
+              .thenCompose(_ -> record(topic, history));
         });
   }
 
@@ -143,14 +251,17 @@ final class TopicSettingsReconciler {
     }
   }
 
-  private CompletableFuture<Void> record(TopicDeclaration topic) {
+  private CompletableFuture<Void> record(TopicDeclaration topic, History history) {
+    List<String> added =
+        Stream.concat(
+                valuesOf(topic), valuesOf(topic).flatMap(value -> history.markOf(value).stream()))
+            .toList();
     return records
         .update(
             topic.name(),
             known ->
-                Stream.concat(
-                        known.orElse("").lines(),
-                        topic.stated().stream().map(setting -> setting.lineOf(topic.options())))
+                Stream.concat(known.orElse("").lines(), added.stream())
+                    .filter(line -> !history.isMarkOfOtherRestore(line))
                     .distinct()
                     .collect(Collectors.joining("\n")))
         .thenAccept(_ -> {});

@@ -3,6 +3,7 @@ package io.quorate.spring;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
 import io.quorate.core.future.FailureInspector;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Subscription;
@@ -24,8 +25,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Creates or changes the declared topics, and subscribes the listeners once the node is ready. Each
- * step is repeated until it succeeds, since the other members may start much later. Used for one
- * start. Thread-safe.
+ * step is repeated until it succeeds, since the other members may start much later. The topics are
+ * declared again after each restore. Used for one start. Thread-safe.
  */
 final class TopicStartup {
   private static final Logger log = LoggerFactory.getLogger(TopicStartup.class);
@@ -42,15 +43,22 @@ final class TopicStartup {
   private final Optional<TopicSettingsReconciler> settings;
   private final NodeAdminHolder admin;
 
-  /** The latest attempt of each listener. Guarded by this, as are the next two fields. */
+  /** The latest attempt of each listener. Guarded by this, as are the next four fields. */
   private final Map<ListenerMethod, CompletableFuture<Subscription>> subscriptions =
       new LinkedHashMap<>();
 
   /** The drain of each listener's latest pause. */
   private final Map<ListenerMethod, CompletableFuture<Void>> pauses = new LinkedHashMap<>();
 
+  /** The latest step on the topics. These steps run one after another. */
+  private CompletableFuture<?> declared = CompletableFuture.allOf();
+
+  private Optional<Registration> restoreWatch = Optional.empty();
   private boolean stopped;
   private volatile String obstacle = "the topics are not reachable yet";
+
+  /** Identifies the latest restore that came before the topics were declared. */
+  private volatile long lastRestore;
 
   TopicStartup(MessageBus bus, Optional<TopicSettingsReconciler> settings, NodeAdminHolder admin) {
     this.bus = bus;
@@ -60,16 +68,10 @@ final class TopicStartup {
 
   /** Completes once all listeners are subscribed. Fails if no repetition can help. */
   CompletableFuture<?> begin(List<TopicDeclaration> topics, List<ListenerMethod> listeners) {
-    CompletableFuture<?> steps = bus.ready();
     List<TopicDeclaration> ordered = new ArrayList<>(topics);
     // A topic would create its dead-letter topic with other options than the declared ones.
     ordered.sort(Comparator.comparingInt(topic -> deadLetterHops(topic, topics)));
-    for (TopicDeclaration topic : ordered) {
-      if (settings.isPresent()) {
-        steps = steps.thenCompose(_ -> repeat(() -> settings.get().apply(topic)));
-      }
-      steps = steps.thenCompose(done -> repeat(() -> create(topic)));
-    }
+    CompletableFuture<?> steps = declareAll(ordered);
     if (!listeners.isEmpty()) {
       steps = steps.thenCompose(done -> repeat(this::requireReadyNode));
     }
@@ -77,6 +79,54 @@ final class TopicStartup {
       steps = steps.thenCompose(done -> resume(listener));
     }
     return steps;
+  }
+
+  private synchronized CompletableFuture<?> declareAll(List<TopicDeclaration> topics) {
+    declared = bus.ready();
+    settings.ifPresent(its -> {
+      declared = declared.thenCompose(_ -> repeat(() -> noteRestore(its)));
+      restoreWatch = Optional.of(its.watchRestores(() -> declareIfRestored(its, topics)));
+    });
+    for (TopicDeclaration topic : topics) {
+      declared = declared.thenCompose(_ -> declare(topic));
+    }
+    return declared;
+  }
+
+  private CompletableFuture<Void> noteRestore(TopicSettingsReconciler reconciler) {
+    return reconciler.lastRestore().thenAccept(version -> lastRestore = version);
+  }
+
+  private synchronized void declareIfRestored(
+      TopicSettingsReconciler reconciler, List<TopicDeclaration> topics) {
+    declared =
+        declared.thenCompose(_ -> {
+          long known = lastRestore;
+          return repeat(() -> noteRestore(reconciler))
+              .thenCompose(
+                  _ -> lastRestore == known ? CompletableFuture.allOf() : declareAgain(topics));
+        });
+  }
+
+  private CompletableFuture<Void> declareAgain(List<TopicDeclaration> topics) {
+    CompletableFuture<Void> steps = CompletableFuture.allOf();
+    for (TopicDeclaration topic : topics) {
+      steps =
+          steps
+              .thenCompose(_ -> declare(topic))
+              .exceptionally(failure -> {
+                log.error("settings not applied after a restore topic={}", topic.name(), failure);
+                return null;
+              });
+    }
+    return steps;
+  }
+
+  private CompletableFuture<Void> declare(TopicDeclaration topic) {
+    return settings
+        .map(its -> repeat(() -> its.apply(topic)))
+        .orElseGet(CompletableFuture::allOf)
+        .thenCompose(_ -> repeat(() -> create(topic)));
   }
 
   /** The reason why the latest step has not succeeded. */
@@ -207,12 +257,15 @@ final class TopicStartup {
   CompletableFuture<Void> drain(List<ListenerMethod> listeners, Duration timeout) {
     List<CompletableFuture<Subscription>> begun;
     List<CompletableFuture<Void>> pausing;
+    Optional<Registration> watch;
     synchronized (this) {
       stopped = true;
+      watch = restoreWatch;
       subscriptions.values().removeIf(CompletableFuture::isCompletedExceptionally);
       begun = List.copyOf(subscriptions.values());
       pausing = pauses.values().stream().filter(each -> !each.isDone()).toList();
     }
+    watch.ifPresent(Registration::close);
     CompletableFuture<Void> drained =
         CompletableFuture.allOf(
             Stream.concat(
