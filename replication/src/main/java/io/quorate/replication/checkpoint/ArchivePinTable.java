@@ -30,11 +30,11 @@ import java.util.concurrent.atomic.AtomicLong;
  * delete a single one. So only their existence counts, and writers that make the same change write
  * the same bytes.
  *
- * <p>Shards have no conditional write either. To claim a slot, a holder writes the first six
- * digits of its HASH modulo 4, and after each one searches for the three other digits of that
- * place. At the first place where two holders differ, at least one finds the other's digit, and
- * moves to a later slot. Two holders share a slot only if their first pins overlap in time and all
- * six digits agree, as they do for one pair in 4,096.
+ * <p>Shards have no conditional write either. To claim a slot, a holder writes the first six digits
+ * of its HASH modulo 4, and after each one searches for the three other digits of that place. At
+ * the first place where two holders differ, at least one finds the other's digit, and moves to a
+ * later slot. Two holders share a slot only if their first pins overlap in time and all six digits
+ * agree, as they do for one pair in 4,096.
  */
 final class ArchivePinTable {
   private static final int HASH_DIGITS = 16;

@@ -131,8 +131,7 @@ final class ArchivedRowRestore {
     return tables
         .holders
         .get()
-        .thenCompose(
-            nodes -> FutureCombinators.values(nodes.stream().map(this::slotsOn).toList()))
+        .thenCompose(nodes -> FutureCombinators.values(nodes.stream().map(this::slotsOn).toList()))
         .thenAccept(answers -> {
           if (answers.stream().flatMapToInt(BitSet::stream).distinct().count() == job.slots) {
             throw new RefusedException("the rows are on nodes that have not joined the job");

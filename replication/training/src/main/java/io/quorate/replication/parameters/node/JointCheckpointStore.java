@@ -83,7 +83,8 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
     start.takeOver.run();
     return leader
         .begin(base, snapshotsOf(all, job), newest.flatMap(start.archived))
-        .thenApply(running -> leader.fallback().map(older -> skipTo(older, newest.orElseThrow())).or(() -> newest))
+        .thenApply(running ->
+            leader.fallback().map(older -> skipTo(older, newest.orElseThrow())).or(() -> newest))
         .thenCompose(begun ->
             start
                 .imports
@@ -189,7 +190,10 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   /** Omits skipped checkpoints, so that the master does not choose one as the best. */
   @Override
   public CompletableFuture<List<CheckpointInfo>> list() {
-    return store.list().thenApply(all -> all.stream().filter(isSkipped.negate()).map(JointCheckpointStore::plain).toList());
+    return store
+        .list()
+        .thenApply(all ->
+            all.stream().filter(isSkipped.negate()).map(JointCheckpointStore::plain).toList());
   }
 
   @Override
