@@ -137,6 +137,19 @@ class UnreachedTensorTest {
   }
 
   @Test
+  void a_run_with_skips_resumes_with_other_settings() {
+    try (Fleet fleet = fleet(Fleet.job(4), new Network(10, true), 1)) {
+      train(fleet, 5);
+      fleet.optimizer = Optimizer.sgd(0.01);
+      fleet.addWorker();
+
+      try (TrainingMaster master = fleet.master(10).acceptOtherSettings().open()) {
+        assertThat(fleet.await(master.report()).steps()).isEqualTo(10);
+      }
+    }
+  }
+
+  @Test
   void lengths_have_a_short_and_stable_form() {
     List<Integer> layers = new ArrayList<>(List.of(1_000));
     for (int i = 0; i < 200; i++) {

@@ -248,7 +248,7 @@ public final class StateShardCodec {
     Set<String> names = new TreeSet<>(same ? shards(like, "").keySet() : Set.of());
     checkpoint.shards().stream()
         .map(ShardInfo::name)
-        .filter(name -> same ? name.equals(TUNING) : !Set.of(DATA, LINEAGE, ORDER).contains(name))
+        .filter(name -> same ? name.equals(TUNING) : isState(name))
         .forEach(names::add);
     for (String name : names) {
       if (name.equals(CLOCKS) || name.equals(TUNING)) {
@@ -267,6 +267,12 @@ public final class StateShardCodec {
       StateAdapter.Saved saved = saved(checkpoint, contents, vectors, like);
       return same ? state(saved) : StateAdapter.adapt(saved, expected.get(OPTIMIZER), like);
     });
+  }
+
+  private static boolean isState(String shard) {
+    return Set.of(PARAMETERS, CLOCKS, TUNING).contains(shard)
+        || shard.startsWith(SLOT)
+        || shard.startsWith(RESIDUAL);
   }
 
   private static boolean isSameModel(Map<String, String> saved, Map<String, String> expected) {
