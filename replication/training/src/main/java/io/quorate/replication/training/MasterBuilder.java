@@ -264,9 +264,10 @@ public final class MasterBuilder {
    *
    * <p>The holder of the pin is {@code best of JOB}, for {@code CheckpointStore.pinnedBy}. On a new
    * machine, the job finds its best checkpoint in the store's archive. The best checkpoint of the
-   * previous run stays pinned too, so the store needs room for both. Those of older runs lose their
-   * pins when a run begins, even if the previous run has failed. The repetition of a day also keeps
-   * the best checkpoint of the last run before that day.
+   * previous run stays pinned too. If that run has failed or was abandoned, so does the best
+   * checkpoint of the last run that has finished. The repetition of a day also keeps the best
+   * checkpoint of the last run before that day. The store needs room for these checkpoints. All
+   * other runs lose their pins when a run begins.
    *
    * @param loss called on its own thread, one call at a time; it may call the master
    */

@@ -68,6 +68,45 @@ class ArchivedBestTest {
     }
   }
 
+  /** Runs a night on an empty disk, and returns the pins afterwards, the night's own first. */
+  private List<CheckpointId> pinsAfterNight(Fleet fleet, int run, boolean fails) {
+    fleet.addWorker();
+    fleet.computing =
+        context -> {
+          if (fails && context.step() == 9) {
+            throw new IllegalStateException("bad data");
+          }
+          return Duration.ofMillis(100);
+        };
+    fleet.store =
+        CheckpointStore.open(fleet.environment(), CheckpointOptions.in("disk" + run), bucket);
+    try (CheckpointStore store = fleet.store;
+        TrainingMaster master =
+            fleet.master(20).run(run).keepBest(model -> Math.abs(model.step() - 6)).open()) {
+      assertThat(fleet.succeeds(master.report())).isEqualTo(!fails);
+      CheckpointId best = fleet.await(master.best()).orElseThrow().id();
+      fleet.await(store.whenArchived());
+      List<CheckpointId> pins = fleet.await(store.pinnedBy("best of job"));
+      assertThat(pins).startsWith(best);
+      return pins;
+    }
+  }
+
+  @Test
+  void the_last_finished_run_keeps_its_best_checkpoint_until_another_run_has_finished() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = new Fleet(1, Fleet.job(2).withLimits(limits), 10, 0)) {
+      CheckpointId good = pinsAfterNight(fleet, 1, false).getFirst();
+      assertThat(pinsAfterNight(fleet, 2, true)).hasSize(2).endsWith(good);
+      assertThat(pinsAfterNight(fleet, 3, true)).hasSize(3).endsWith(good);
+      assertThat(pinsAfterNight(fleet, 4, true)).hasSize(3).endsWith(good);
+      CheckpointId next = pinsAfterNight(fleet, 5, false).getFirst();
+
+      assertThat(pinsAfterNight(fleet, 6, false)).hasSize(2).endsWith(next);
+    }
+  }
+
   @Test
   void a_slow_search_for_pins_lets_no_new_checkpoint_go_unvalidated() {
     TrainingOptions.Limits limits =

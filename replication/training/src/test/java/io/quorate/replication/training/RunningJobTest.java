@@ -216,6 +216,33 @@ class RunningJobTest {
   }
 
   @Test
+  void a_run_that_ends_early_at_a_saved_step_keeps_its_best_checkpoint_after_abandoned_runs() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = new Fleet(1, Fleet.job(2).withLimits(limits), 10, 0)) {
+      fleet.computing = _ -> Duration.ofSeconds(1);
+      List<CheckpointId> best = new ArrayList<>();
+      for (int run = 1; run <= 4; run++) {
+        fleet.addWorker();
+        try (TrainingMaster master =
+            fleet.master(100).run(run).keepBest(model -> -model.step()).open()) {
+          fleet.runSteps(4);
+          fleet.sim.run(Duration.ofMillis(500));
+          if (run == 1) {
+            master.finish();
+            assertThat(fleet.await(master.report()).steps()).isEqualTo(4);
+            fleet.await(master.best());
+          }
+          best.add(fleet.await(fleet.store.pinnedBy("best of job")).getFirst());
+        }
+      }
+
+      assertThat(fleet.await(fleet.store.pinnedBy("best of job")))
+          .containsExactly(best.get(3), best.get(2), best.get(0));
+    }
+  }
+
+  @Test
   void restarts_leave_no_pinned_checkpoints_behind() {
     TrainingOptions.Limits limits =
         new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);

@@ -62,6 +62,9 @@ final class BestCheckpointSelector {
   /** The pinned checkpoints of earlier runs that this master has found and kept so far. */
   private final List<CheckpointInfo> previousRun = new ArrayList<>();
 
+  /** No run from this number on has finished. */
+  private long unfinishedSince;
+
   /** The failure of the first validation that has failed; null if there is none. */
   private Throwable failure;
 
@@ -79,8 +82,13 @@ final class BestCheckpointSelector {
     this.validation = validation;
   }
 
-  /** Finds the best checkpoint of earlier masters, and removes their other pins. */
-  void resume() {
+  /**
+   * Finds the best checkpoint of earlier masters, and removes their other pins.
+   *
+   * @param unfinishedSince no run from this number on has finished
+   */
+  void resume(long unfinishedSince) {
+    this.unfinishedSince = unfinishedSince;
     then(() ->
         store
             .list()
@@ -133,13 +141,18 @@ final class BestCheckpointSelector {
   }
 
   /**
-   * Unpins all earlier runs but the latest. Its best checkpoint is the fallback if this run fails
-   * or turns out worse, and the losses of two runs cannot be compared. A day is often repeated
-   * because its run has failed, so a repetition also keeps the latest run before that day.
+   * Unpins all earlier runs but the latest, and the latest that has finished. Their best
+   * checkpoints are the fallback if this run fails or turns out worse, and the losses of two runs
+   * cannot be compared. A day may be repeated because its result was bad, so a repetition also
+   * keeps the latest run before that day.
    */
   private CompletableFuture<Void> keepPreviousRun(List<CheckpointInfo> pinned) {
     previousRun.addAll(pinned);
-    List<Long> kept = List.of(latestRunBefore(Long.MAX_VALUE), latestRunBefore(run.firstOfDay()));
+    List<Long> kept =
+        List.of(
+            latestRunBefore(Long.MAX_VALUE),
+            latestRunBefore(unfinishedSince),
+            latestRunBefore(Math.min(unfinishedSince, run.firstOfDay())));
     List<CheckpointInfo> older =
         previousRun.stream().filter(info -> !kept.contains(JobRun.numberOf(info))).toList();
     previousRun.removeAll(older);

@@ -262,6 +262,7 @@ public final class MasterDriver {
   public void finish() {
     loop.execute(() -> {
       finishing = true;
+      saver.finishEarly();
       if (core != null && channel != null) {
         step(new MasterCore.Finish(nowNanos()));
       }
@@ -361,7 +362,7 @@ public final class MasterDriver {
     reductionDriver.open(sender, saver.order(), host);
     replicas.ifPresent(own -> own.open(sender));
     reporter.begin(view, step);
-    best.ifPresent(BestCheckpointSelector::resume);
+    best.ifPresent(keeper -> keeper.resume(saver.unfinishedSince()));
     step(new MasterCore.Numbered(runOfWorkers));
     saver.keptData().map(MasterCore.Resumed::new).ifPresent(this::step);
     checkpoints.open(this::step);
@@ -534,6 +535,10 @@ public final class MasterDriver {
       return;
     }
     log.info("training finished job={} steps={}", options.job(), last.steps());
+    if (saver.looksUnfinished()) {
+      // The job has ended early, at a step that was saved already.
+      perform(new MasterCore.Save(last.steps(), last.state()));
+    }
     completed = Optional.of(last);
     replicas.ifPresent(own -> own.complete(last.steps()));
     refuseRequests();

@@ -86,6 +86,18 @@ final class StateSaver {
   /** The tensors that are skipped in a step without their gradient. */
   private List<Integer> tensorLengths = List.of();
 
+  /** True if the checkpoints tell later runs whether this run has finished. */
+  private final boolean marksUnfinished;
+
+  /** The first of the unfinished runs that directly precede this run; else this run. */
+  private long unfinishedSince;
+
+  /** True if the last checkpoint that this run has begun to save is marked as unfinished. */
+  private boolean isMarkedUnfinished;
+
+  /** True once the application has asked the job to end early. */
+  private boolean isFinishing;
+
   private boolean closed;
 
   /** The checkpoint from which the state comes. */
@@ -124,6 +136,8 @@ final class StateSaver {
     this.onIdle = onIdle;
     this.parameters = plan.initial().length;
     this.session = plan.session();
+    this.marksUnfinished = plan.validation().isPresent() && run.number() > 0;
+    this.unfinishedSince = run.number();
   }
 
   /**
@@ -138,6 +152,7 @@ final class StateSaver {
     CheckpointStore store = checkpoints.get();
     return journal
         .resume(store, run)
+        .thenCompose(newest -> findUnfinishedRuns(store).thenApply(_ -> newest))
         .thenCompose(newest ->
             newest.isEmpty()
                 ? CompletableFuture.completedFuture(fresh.filled())
@@ -150,11 +165,43 @@ final class StateSaver {
                         (state, lineage) -> resume(newest.get(), state, lineage)));
   }
 
+  /** The journal has brought the job's newest checkpoint to this node, even of an earlier run. */
+  private CompletableFuture<Void> findUnfinishedRuns(CheckpointStore store) {
+    if (!marksUnfinished) {
+      return CompletableFuture.allOf();
+    }
+    return store
+        .list()
+        .thenAccept(all ->
+            unfinishedSince =
+                all.stream()
+                    .filter(info -> StateShardCodec.jobOf(info).equals(Optional.of(run.job())))
+                    .findFirst()
+                    .flatMap(StateShardCodec::unfinishedSince)
+                    .orElse(run.number()));
+  }
+
+  /** No run from this number on has finished. Valid once the state has been read. */
+  long unfinishedSince() {
+    return unfinishedSince;
+  }
+
+  /** Lets the next checkpoints count as the end of the run. */
+  void finishEarly() {
+    isFinishing = true;
+  }
+
+  /** Returns whether later runs would take this run for a failed one, unless it saves again. */
+  boolean looksUnfinished() {
+    return isMarkedUnfinished && waiting.isEmpty();
+  }
+
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
     isFresh = false;
     origin = Optional.of(checkpoint);
     allowsTree = StateShardCodec.has(checkpoint, StateShardCodec.ORDER);
     keepsData = !run.isOtherRun(checkpoint);
+    isMarkedUnfinished = keepsData && StateShardCodec.unfinishedSince(checkpoint).isPresent();
     traits = keepsData ? ModelTraits.in(itsData) : ModelTraits.NONE;
     allowsSkips =
         !keepsData
@@ -341,6 +388,10 @@ final class StateSaver {
               lineage(save.step()),
               order(),
               !tensorLengths.isEmpty());
+      isMarkedUnfinished = marksUnfinished && !isFinishing && save.step() < run.steps();
+      if (isMarkedUnfinished) {
+        StateShardCodec.markUnfinished(shards, unfinishedSince);
+      }
       snapshotOf(save)
           .map(snapshot -> snapshot.shards().thenAccept(shards::putAll))
           .orElseGet(CompletableFuture::allOf)

@@ -39,6 +39,8 @@ import java.util.concurrent.CompletableFuture;
  * cluster adds the shard {@code lineage}: see {@link RunProvenance}. The shard {@code order}, with
  * the single byte 1, marks a run whose {@link ShardSumTree} is not chained; 0.3.0 ignores it. The
  * shard {@code skips}, with the same byte, marks a run that skips tensors without a gradient.
+ * The shard {@code unfinished-since-N}, with the same byte, marks a checkpoint before the end of a
+ * numbered run that keeps its best checkpoint: no run from number N on has finished.
  */
 public final class StateShardCodec {
   private static final String JOB = "job";
@@ -51,6 +53,7 @@ public final class StateShardCodec {
   private static final String TUNING = "tuning";
   private static final String SLOT = "slot-";
   private static final String RESIDUAL = "residual-";
+  private static final String UNFINISHED = "unfinished-since-";
 
   /** The shard that contains the model. */
   public static final String PARAMETERS = "parameters";
@@ -194,6 +197,20 @@ public final class StateShardCodec {
       all.put(LINEAGE, ShardSource.of(lineage.encode()));
     }
     return all;
+  }
+
+  /** Adds the mark that no run from the number {@code run} on has finished. */
+  static void markUnfinished(Map<String, ShardSource> shards, long run) {
+    shards.put(UNFINISHED + run, ShardSource.of(new byte[] {1}));
+  }
+
+  /** The number in the mark of {@link #markUnfinished}; empty if there is no such mark. */
+  static Optional<Long> unfinishedSince(CheckpointInfo checkpoint) {
+    return checkpoint.shards().stream()
+        .map(ShardInfo::name)
+        .filter(name -> name.startsWith(UNFINISHED))
+        .map(name -> Long.valueOf(name.substring(UNFINISHED.length())))
+        .findFirst();
   }
 
   /** The lineage of {@code checkpoint}, which is empty if it has none. */
