@@ -386,6 +386,75 @@ class ClusterTrainingTest {
     }
   }
 
+  /** Finishes a job on three nodes that take time to close. */
+  private static Fleet<Node> finishedJob() {
+    var fleet = new Fleet<>(5, "a b c", cluster -> withTables(cluster, true));
+    reportOf(fleet, Node::job);
+    fleet.run(2);
+    fleet.running().forEach(name -> fleet.node(name).closeGradually());
+    return fleet;
+  }
+
+  private static void replaceDisk(Fleet<Node> fleet, String name) {
+    assertThat(timeToClose(fleet, name)).isLessThan(Duration.ofSeconds(10));
+    fleet.node(name).wipe();
+    fleet.node(name).restart();
+    fleet.ready();
+    fleet.run(30);
+  }
+
+  @Test
+  @Tag("slow")
+  void the_rows_of_a_finished_job_survive_nodes_that_close_in_turn_and_lose_their_disks() {
+    try (var fleet = finishedJob()) {
+      float[] expected = rowsOn(fleet, "a");
+      List.of("a", "b", "c").forEach(name -> replaceDisk(fleet, name));
+
+      // Discards the copies that are only in memory.
+      stopAll(fleet);
+      fleet.names().forEach(name -> fleet.node(name).restart());
+      fleet.await(fleet.on("c").job.model());
+      assertThat(rowsOn(fleet, "c")).containsExactly(expected);
+    }
+  }
+
+  private static List<Integer> sizesOfSnapshots(Fleet<Node> fleet, String name) {
+    var disk = fleet.node(name).disk();
+    return disk.paths().stream()
+        .filter(path -> path.contains("/cut-"))
+        .map(path -> disk.visible(path).length)
+        .toList();
+  }
+
+  @Test
+  @Tag("slow")
+  void nodes_copy_no_rows_while_the_whole_cluster_shuts_down() {
+    for (boolean closesOnlyTables : List.of(false, true)) {
+      try (var fleet = finishedJob()) {
+        List<Integer> before = sizesOfSnapshots(fleet, "c");
+        if (closesOnlyTables) {
+          fleet.await(fleet.on("a").tables.shutdown());
+        } else {
+          assertThat(timeToClose(fleet, "a")).isLessThan(Duration.ofSeconds(10));
+        }
+
+        assertThat(timeToClose(fleet, "b")).isLessThan(Duration.ofSeconds(10));
+        assertThat(sizesOfSnapshots(fleet, "c")).isNotEmpty().isEqualTo(before);
+      }
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_hung_disk_does_not_keep_a_node_with_sole_copies_from_closing() {
+    try (var fleet = finishedJob()) {
+      replaceDisk(fleet, "a");
+      fleet.node("b").disk().stall(Duration.ofHours(1));
+
+      assertThat(timeToClose(fleet, "b")).isLessThan(Duration.ofMinutes(2));
+    }
+  }
+
   @Test
   @Tag("slow")
   void a_new_cluster_has_the_archived_rows_of_a_finished_job_on_two_disks() {

@@ -14,9 +14,11 @@ import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.future.FailureInspector;
 import io.quorate.core.lifecycle.ClosingStage;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.lifecycle.StepRetryRule;
+import io.quorate.core.maintenance.CatalogAccess;
 import io.quorate.core.maintenance.StoreClaims;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -162,14 +164,29 @@ public final class ParameterNode {
       node.standBy(cluster, leader);
       node.host.ifPresent(rows ->
           node.registrations.add(
-              ClosingStage.HANDOFFS.add(
-                  node.environment, () -> node.uploads.whenRowsAreSpare(rows::highestStep))));
+              ClosingStage.HANDOFFS.add(node.environment, () -> node.handOff(cluster, rows))));
       new TableShape(options.directory(), node.job.layout())
           .shared()
           .publish(cluster, TableShape.valueName(training.job()), node.loop);
     }
     node.registrations.add(cluster.watchNodes(node.operations::follow));
     return node;
+  }
+
+  /** Secures the rows of a closing node on other nodes, and in the archive. */
+  private CompletableFuture<Void> handOff(ClusterNode cluster, RowServerDriver rows) {
+    return CompletableFuture.allOf(
+        uploads.whenRowsAreSpare(rows::highestStep),
+        operations
+            .handOffBeforeClose(
+                CatalogAccess.of(cluster).knownHolders(new ComponentId("tables", job.name)))
+            .exceptionally(failure -> {
+              log.warn(
+                  "rows not handed off, keep this node's disk job={} reason={}",
+                  job.name,
+                  FailureInspector.reason(failure));
+              return null;
+            }));
   }
 
   private void standBy(ClusterNode cluster, AgreedTableLeader leader) {

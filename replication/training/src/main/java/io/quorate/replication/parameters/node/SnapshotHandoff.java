@@ -1,5 +1,6 @@
 package io.quorate.replication.parameters.node;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.future.FailureInspector;
@@ -8,6 +9,8 @@ import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
+import io.quorate.core.transport.failure.NoServiceException;
+import io.quorate.core.transport.failure.PeerRefusedException;
 import io.quorate.replication.parameters.core.SnapshotId;
 import io.quorate.replication.parameters.rows.RowServer;
 import java.nio.ByteBuffer;
@@ -17,7 +20,9 @@ import java.util.BitSet;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
@@ -30,12 +35,18 @@ final class SnapshotHandoff {
   /** Lets {@code can-stop} answer within its ten seconds while a node is frozen. */
   private static final Duration SURVEY_TIMEOUT = Duration.ofSeconds(5);
 
+  /** The time without progress after which a closing node stops waiting, as for a hung disk. */
+  private static final long STALL_NANOS = 30_000_000_000L;
+
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
   private final Storage storage;
   private final Scope scope;
   private final RowServerDriver driver;
   private final SnapshotChannel channel;
+
+  /** The time at which a piece was last read for another node. */
+  private long progressNanos;
 
   SnapshotHandoff(Storage storage, Scope scope, RowServerDriver driver, SnapshotChannel channel) {
     this.storage = storage;
@@ -59,6 +70,32 @@ final class SnapshotHandoff {
         giving -> driver.isUnpublished(giving.snapshot) ? DONE : giving.share(answering));
   }
 
+  /**
+   * As {@link #shareSoleCopies}, for a closing node. Copies nothing while one of {@code holders} is
+   * down or has closed its tables. That node's disk may have the slots, and nodes that close in
+   * turn would otherwise pile all rows on the last one.
+   */
+  CompletableFuture<Void> shareBeforeClose(List<NodeId> others, Set<NodeId> holders) {
+    List<NodeId> answering = new ArrayList<>(others);
+    progressNanos = scope.nowNanos();
+    CompletableFuture<Void> shared =
+        forEachSnapshot(giving ->
+            driver.isUnpublished(giving.snapshot)
+                ? DONE
+                : giving.shareUnlessAbsent(answering, holders));
+    failOnStall(shared);
+    return shared;
+  }
+
+  private void failOnStall(CompletableFuture<Void> work) {
+    long leftNanos = STALL_NANOS - (scope.nowNanos() - progressNanos);
+    if (leftNanos <= 0) {
+      work.completeExceptionally(new IndeterminateException("the copy makes no progress"));
+    } else if (!work.isDone()) {
+      scope.later(leftNanos, () -> failOnStall(work));
+    }
+  }
+
   private CompletableFuture<Void> enqueue(Function<Giving, CompletableFuture<Void>> step) {
     return channel.inTurn(() -> forEachSnapshot(step));
   }
@@ -68,7 +105,8 @@ final class SnapshotHandoff {
         .with(RowServer::filesOfSnapshots)
         .thenCompose(snapshots -> {
           CompletableFuture<Void> all = DONE;
-          for (SnapshotId snapshot : snapshots.keySet()) {
+          // The newest first, since a closing process may be killed.
+          for (SnapshotId snapshot : snapshots.reversed().keySet()) {
             all =
                 all.thenCompose(earlier -> driver.with(rows -> rows.slotsOf(snapshot)))
                     .thenCompose(
@@ -87,6 +125,10 @@ final class SnapshotHandoff {
     private final BitSet left;
 
     private final Map<NodeId, BitSet> held = new TreeMap<>();
+
+    /** The nodes that are unreachable or have not opened the tables. */
+    private final Set<NodeId> absent = new TreeSet<>();
+
     private String problem = "no node remains";
 
     Giving(SnapshotId snapshot, List<String> paths, BitSet slots) {
@@ -108,6 +150,18 @@ final class SnapshotHandoff {
             nodes.retainAll(held.keySet());
             held.values().forEach(left::andNot);
             return nodes.isEmpty() ? DONE : giveToEmptiest().thenRun(this::requireHeld);
+          });
+    }
+
+    /** Takes a turn only to write, since a restore holds the turn for long. */
+    CompletableFuture<Void> shareUnlessAbsent(List<NodeId> nodes, Set<NodeId> holders) {
+      return survey(nodes, SURVEY_TIMEOUT)
+          .thenCompose(_ -> {
+            nodes.retainAll(absent.stream().anyMatch(holders::contains) ? Set.of() : held.keySet());
+            held.values().forEach(left::andNot);
+            return nodes.isEmpty() || left.isEmpty()
+                ? DONE
+                : channel.inTurn(this::giveToEmptiest).thenRun(this::requireHeld);
           });
     }
 
@@ -134,6 +188,10 @@ final class SnapshotHandoff {
 
     private CompletableFuture<Void> noting(NodeId node, CompletableFuture<Void> step) {
       return step.exceptionally(failure -> {
+        Throwable cause = FailureInspector.cause(failure);
+        if (cause instanceof NoServiceException || !(cause instanceof PeerRefusedException)) {
+          absent.add(node);
+        }
         problem = node + ": " + FailureInspector.reason(failure);
         return null;
       });
@@ -158,6 +216,7 @@ final class SnapshotHandoff {
     }
 
     private CompletableFuture<byte[]> read(RangeCopy.Piece piece) {
+      progressNanos = scope.nowNanos();
       return scope.blocking(channel.disk(), () -> readPiece(paths.get(piece.range()), piece));
     }
 

@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
@@ -180,15 +181,29 @@ final class TableOperations implements Operable, WriteHandoff {
         .thenCompose(moved -> snapshots.orElseThrow().give(nodes));
   }
 
-  /** With one copy of each row, a running job would write sole copies faster than they move. */
   @Override
   public CompletableFuture<?> handOffWrites() {
+    return handOff(SnapshotHandoff::shareSoleCopies);
+  }
+
+  /**
+   * Passes on the rows that no other node has, since the disk may end with the process.
+   *
+   * @param holders the nodes that have opened the tables at some time
+   */
+  CompletableFuture<Void> handOffBeforeClose(Set<NodeId> holders) {
+    return handOff((handoff, others) -> handoff.shareBeforeClose(others, holders));
+  }
+
+  /** With one copy of each row, a running job would write sole copies faster than they move. */
+  private CompletableFuture<Void> handOff(
+      BiFunction<SnapshotHandoff, List<NodeId>, CompletableFuture<Void>> share) {
     if (snapshots.isEmpty() || copies == 1) {
       return CompletableFuture.allOf();
     }
     return scope.call(() -> {
       List<NodeId> others = members().stream().filter(node -> !node.equals(self)).toList();
-      return snapshots.orElseThrow().shareSoleCopies(others);
+      return share.apply(snapshots.orElseThrow(), others);
     });
   }
 
