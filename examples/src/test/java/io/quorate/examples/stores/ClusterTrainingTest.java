@@ -39,6 +39,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -601,6 +602,11 @@ class ClusterTrainingTest {
 
   /** Starts a job that does not end, and in which each upload of rows takes 40 s. */
   private static Fleet<Node> endlessJob(MemoryBucket bucket, Duration stepTime) {
+    return endlessJob(bucket, stepTime, master -> master);
+  }
+
+  private static Fleet<Node> endlessJob(
+      MemoryBucket bucket, Duration stepTime, UnaryOperator<MasterBuilder> settings) {
     AtomicReference<Fleet<Node>> fleet = new AtomicReference<>();
     BatchSource<Long> slow =
         new BatchSource<>() {
@@ -624,7 +630,7 @@ class ClusterTrainingTest {
               TrainingJob.open(
                   cluster,
                   OPTIONS,
-                  master(cluster).steps(100_000),
+                  settings.apply(master(cluster).steps(100_000)),
                   TrainingWorker.staged(
                           cluster.environment(), OPTIONS, tables.gradients(ROWS), slow)
                       .parameters(1),
@@ -647,6 +653,30 @@ class ClusterTrainingTest {
     fleet.node(name).stop();
     fleet.sim.runUntil(() -> !fleet.node(name).isRunning(), Fleet.LIMIT);
     return Duration.ofNanos(fleet.sim.nowNanos() - began);
+  }
+
+  @Test
+  @Tag("slow")
+  void a_run_that_keeps_its_best_checkpoint_ends_early_with_the_rows_of_a_saved_step() {
+    MemoryBucket bucket = new MemoryBucket();
+    try (var fleet =
+        endlessJob(bucket, Duration.ofSeconds(2), master -> master.run(1).keepBest(_ -> 1))) {
+      String name = masterOf(fleet, Node::job);
+      Node node = fleet.on(name);
+      while (fleet.await(node.checkpoints.list()).isEmpty()) {
+        fleet.sim.run(Duration.ofMillis(100));
+      }
+      long[] keys = {0, 1};
+      fleet.sim.run(Duration.ofMillis(200));
+      Lookup saved = fleet.await(node.tables.lookup(ITEMS, keys, Duration.ofSeconds(20)));
+      node.job.master().orElseThrow().finish();
+
+      assertThat(reportOf(fleet, Node::job).saveFailure()).isEmpty();
+      assertThat(fleet.await(node.checkpoints.list()).stream().map(CheckpointInfo::step))
+          .containsExactly(saved.step(), saved.step());
+      assertThat(fleet.await(node.tables.lookup(ITEMS, keys, Duration.ofSeconds(20))).values())
+          .containsExactly(saved.values());
+    }
   }
 
   @Test
