@@ -266,8 +266,8 @@ public final class MasterBuilder {
    * machine, the job finds its best checkpoint in the store's archive. The best checkpoint of the
    * previous run stays pinned too. If that run has failed or was abandoned, so does the best
    * checkpoint of the last run that has finished. The repetition of a day also keeps the best
-   * checkpoint of the last run before that day. The store needs room for these checkpoints. All
-   * other runs lose their pins when a run begins.
+   * checkpoint of one run before that day. The store needs room for these checkpoints. All other
+   * runs lose their pins when a run begins.
    *
    * @param loss called on its own thread, one call at a time; it may call the master
    */

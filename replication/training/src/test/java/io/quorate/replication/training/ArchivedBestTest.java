@@ -3,6 +3,7 @@ package io.quorate.replication.training;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import java.time.Duration;
@@ -84,10 +85,11 @@ class ArchivedBestTest {
         TrainingMaster master =
             fleet.master(20).run(run).keepBest(model -> Math.abs(model.step() - 6)).open()) {
       assertThat(fleet.succeeds(master.report())).isEqualTo(!fails);
-      CheckpointId best = fleet.await(master.best()).orElseThrow().id();
+      CheckpointInfo best = fleet.await(master.best()).orElseThrow();
+      assertThat(fleet.await(TrainingModel.read(store, best)).lineage()).isEmpty();
       fleet.await(store.whenArchived());
       List<CheckpointId> pins = fleet.await(store.pinnedBy("best of job"));
-      assertThat(pins).startsWith(best);
+      assertThat(pins).startsWith(best.id());
       return pins;
     }
   }

@@ -144,7 +144,7 @@ final class BestCheckpointSelector {
    * Unpins all earlier runs but the latest, and the latest that has finished. Their best
    * checkpoints are the fallback if this run fails or turns out worse, and the losses of two runs
    * cannot be compared. A day may be repeated because its result was bad, so a repetition also
-   * keeps the latest run before that day.
+   * keeps a run before that day.
    */
   private CompletableFuture<Void> keepPreviousRun(List<CheckpointInfo> pinned) {
     previousRun.addAll(pinned);

@@ -172,13 +172,27 @@ final class StateSaver {
     }
     return store
         .list()
-        .thenAccept(all ->
-            unfinishedSince =
-                all.stream()
-                    .filter(info -> StateShardCodec.jobOf(info).equals(Optional.of(run.job())))
-                    .findFirst()
-                    .flatMap(StateShardCodec::unfinishedSince)
-                    .orElse(run.number()));
+        .thenCompose(all ->
+            all.stream()
+                .filter(info -> StateShardCodec.jobOf(info).equals(Optional.of(run.job())))
+                .findFirst()
+                .map(newest -> readMark(store, newest))
+                .orElseGet(CompletableFuture::allOf));
+  }
+
+  private CompletableFuture<Void> readMark(CheckpointStore store, CheckpointInfo newest) {
+    return StateShardCodec.unfinishedSince(store, newest)
+        .thenAccept(since -> {
+          unfinishedSince = since.orElse(run.number());
+          isMarkedUnfinished = since.isPresent() && !run.isOtherRun(newest);
+        })
+        .exceptionally(problem -> {
+          log.warn(
+              "outcome of the last run not read, it counts as finished job={} reason={}",
+              run.job(),
+              FailureInspector.reason(problem));
+          return null;
+        });
   }
 
   /** No run from this number on has finished. Valid once the state has been read. */
@@ -201,7 +215,6 @@ final class StateSaver {
     origin = Optional.of(checkpoint);
     allowsTree = StateShardCodec.has(checkpoint, StateShardCodec.ORDER);
     keepsData = !run.isOtherRun(checkpoint);
-    isMarkedUnfinished = keepsData && StateShardCodec.unfinishedSince(checkpoint).isPresent();
     traits = keepsData ? ModelTraits.in(itsData) : ModelTraits.NONE;
     allowsSkips =
         !keepsData
@@ -382,16 +395,16 @@ final class StateSaver {
     CheckpointStore store = checkpoints.get();
     try {
       Map<String, String> marked = run.mark(StateShardCodec.metadataOf(save.state(), metadata));
+      isMarkedUnfinished = marksUnfinished && !isFinishing && save.step() < run.steps();
+      RunProvenance lineage = lineage(save.step());
       Map<String, ShardSource> shards =
           StateShardCodec.withRun(
               StateShardCodec.shards(save.state(), data),
-              lineage(save.step()),
+              isMarkedUnfinished
+                  ? StateShardCodec.markUnfinished(lineage, unfinishedSince)
+                  : lineage,
               order(),
               !tensorLengths.isEmpty());
-      isMarkedUnfinished = marksUnfinished && !isFinishing && save.step() < run.steps();
-      if (isMarkedUnfinished) {
-        StateShardCodec.markUnfinished(shards, unfinishedSince);
-      }
       snapshotOf(save)
           .map(snapshot -> snapshot.shards().thenAccept(shards::putAll))
           .orElseGet(CompletableFuture::allOf)

@@ -39,8 +39,10 @@ import java.util.concurrent.CompletableFuture;
  * cluster adds the shard {@code lineage}: see {@link RunProvenance}. The shard {@code order}, with
  * the single byte 1, marks a run whose {@link ShardSumTree} is not chained; 0.3.0 ignores it. The
  * shard {@code skips}, with the same byte, marks a run that skips tensors without a gradient.
- * The shard {@code unfinished-since-N}, with the same byte, marks a checkpoint before the end of a
- * numbered run that keeps its best checkpoint: no run from number N on has finished.
+ *
+ * <p>Before the end of a numbered run that keeps its best checkpoint, the lineage has the entry
+ * {@code unfinished.since}: no run from that number on has finished. Users do not see the entry. A
+ * shard of its own would keep 0.4.0 from resuming with other settings.
  */
 public final class StateShardCodec {
   private static final String JOB = "job";
@@ -53,7 +55,7 @@ public final class StateShardCodec {
   private static final String TUNING = "tuning";
   private static final String SLOT = "slot-";
   private static final String RESIDUAL = "residual-";
-  private static final String UNFINISHED = "unfinished-since-";
+  private static final String UNFINISHED = "unfinished.since";
 
   /** The shard that contains the model. */
   public static final String PARAMETERS = "parameters";
@@ -200,21 +202,32 @@ public final class StateShardCodec {
   }
 
   /** Adds the mark that no run from the number {@code run} on has finished. */
-  static void markUnfinished(Map<String, ShardSource> shards, long run) {
-    shards.put(UNFINISHED + run, ShardSource.of(new byte[] {1}));
+  static RunProvenance markUnfinished(RunProvenance lineage, long run) {
+    Map<String, String> entries = new TreeMap<>(lineage.entries());
+    entries.put(UNFINISHED, Long.toString(run));
+    return new RunProvenance(entries);
   }
 
   /** The number in the mark of {@link #markUnfinished}; empty if there is no such mark. */
-  static Optional<Long> unfinishedSince(CheckpointInfo checkpoint) {
-    return checkpoint.shards().stream()
-        .map(ShardInfo::name)
-        .filter(name -> name.startsWith(UNFINISHED))
-        .map(name -> Long.valueOf(name.substring(UNFINISHED.length())))
-        .findFirst();
+  static CompletableFuture<Optional<Long>> unfinishedSince(
+      CheckpointStore store, CheckpointInfo checkpoint) {
+    return markedLineageOf(store, checkpoint)
+        .thenApply(
+            lineage -> Optional.ofNullable(lineage.entries().get(UNFINISHED)).map(Long::valueOf));
   }
 
   /** The lineage of {@code checkpoint}, which is empty if it has none. */
   public static CompletableFuture<RunProvenance> lineageOf(
+      CheckpointStore store, CheckpointInfo checkpoint) {
+    return markedLineageOf(store, checkpoint)
+        .thenApply(lineage -> {
+          Map<String, String> entries = new TreeMap<>(lineage.entries());
+          entries.remove(UNFINISHED);
+          return new RunProvenance(entries);
+        });
+  }
+
+  private static CompletableFuture<RunProvenance> markedLineageOf(
       CheckpointStore store, CheckpointInfo checkpoint) {
     return has(checkpoint, LINEAGE)
         ? bytes(store, checkpoint, LINEAGE).thenApply(RunProvenance::decode)
