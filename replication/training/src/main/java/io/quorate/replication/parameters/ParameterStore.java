@@ -36,9 +36,9 @@ import java.util.function.Supplier;
  *
  * <p>Before {@code can-stop} agrees, the node passes on the rows of checkpoints that no other node
  * has, as after the replacement of another disk. It does not if the options have one copy, or if no
- * other node with the tables answers within five seconds. A closing cluster passes these rows on
- * too, if the tables are still open on this node and on all others that have ever opened them. It
- * stops waiting after 30 s without progress.
+ * other node with the tables answers within five seconds. Without an archive, a closing cluster
+ * passes on such rows of the newest checkpoint, if the tables are still open on this node and on
+ * all members that have ever opened them. It stops waiting after 30 s without progress.
  *
  * <p>A job is refused if it omits a table that has rows, or changes a table's width or optimizer,
  * or the number of slots. Imports and exports continue when nodes fail, join or leave.

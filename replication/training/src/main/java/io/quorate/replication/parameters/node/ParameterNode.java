@@ -173,20 +173,29 @@ public final class ParameterNode {
     return node;
   }
 
-  /** Secures the rows of a closing node on other nodes, and in the archive. */
+  /** Secures the rows of a closing node in the archive, or else on other nodes. */
   private CompletableFuture<Void> handOff(ClusterNode cluster, RowServerDriver rows) {
+    boolean hasArchive =
+        JobStoreRegistry.of(environment)
+            .named(job.name)
+            .flatMap(JobStoreRegistry.Entry::archive)
+            .isPresent();
     return CompletableFuture.allOf(
         uploads.whenRowsAreSpare(rows::highestStep),
-        operations
-            .handOffBeforeClose(
-                CatalogAccess.of(cluster).knownHolders(new ComponentId("tables", job.name)))
-            .exceptionally(failure -> {
-              log.warn(
-                  "rows not handed off, keep this node's disk job={} reason={}",
-                  job.name,
-                  FailureInspector.reason(failure));
-              return null;
-            }));
+        hasArchive ? CompletableFuture.allOf() : shareSoleCopies(cluster));
+  }
+
+  private CompletableFuture<Void> shareSoleCopies(ClusterNode cluster) {
+    ComponentId id = new ComponentId("tables", job.name);
+    return operations
+        .handOffBeforeClose(CatalogAccess.of(cluster).knownHolders(id))
+        .exceptionally(failure -> {
+          log.warn(
+              "rows not handed off, keep this node's disk job={} reason={}",
+              job.name,
+              FailureInspector.reason(failure));
+          return null;
+        });
   }
 
   private void standBy(ClusterNode cluster, AgreedTableLeader leader) {

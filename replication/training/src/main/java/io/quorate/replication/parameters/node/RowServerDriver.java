@@ -325,6 +325,11 @@ final class RowServerDriver implements ParameterMessenger.Role {
     return isLed() && snapshot.compareTo(plan.published()) > 0;
   }
 
+  /** Returns whether a newer checkpoint has replaced that of {@code snapshot}. */
+  boolean isSuperseded(SnapshotId snapshot) {
+    return snapshot.compareTo(plan.published()) < 0;
+  }
+
   /** Returns whether all slots have their copies, or no leader places any. */
   boolean isSettled() {
     return isLed()

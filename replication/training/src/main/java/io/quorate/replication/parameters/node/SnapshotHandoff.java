@@ -25,6 +25,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Copies the snapshots of a node that leaves to the nodes that stay, so that every checkpoint keeps
@@ -32,11 +34,16 @@ import java.util.function.Function;
  * copies just the slots that no other node has. Owned by the event loop.
  */
 final class SnapshotHandoff {
+  private static final Logger log = LoggerFactory.getLogger(SnapshotHandoff.class);
+
   /** Lets {@code can-stop} answer within its ten seconds while a node is frozen. */
   private static final Duration SURVEY_TIMEOUT = Duration.ofSeconds(5);
 
   /** The time without progress after which a closing node stops waiting, as for a hung disk. */
   private static final long STALL_NANOS = 30_000_000_000L;
+
+  /** The further time for a merge, which shows no progress: 5 MB of the sent files per second. */
+  private static final long MERGE_NANOS_PER_BYTE = 200;
 
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
@@ -45,7 +52,7 @@ final class SnapshotHandoff {
   private final RowServerDriver driver;
   private final SnapshotChannel channel;
 
-  /** The time at which a piece was last read for another node. */
+  /** The time at which a piece was last read for another node, or at which a merge is due. */
   private long progressNanos;
 
   SnapshotHandoff(Storage storage, Scope scope, RowServerDriver driver, SnapshotChannel channel) {
@@ -73,14 +80,15 @@ final class SnapshotHandoff {
   /**
    * As {@link #shareSoleCopies}, for a closing node. Copies nothing while one of {@code holders} is
    * down or has closed its tables. That node's disk may have the slots, and nodes that close in
-   * turn would otherwise pile all rows on the last one.
+   * turn would otherwise pile all rows on the last one. Skips older checkpoints, since each restart
+   * of a node leaves some with sole copies, and a rolling restart would send whole tables.
    */
   CompletableFuture<Void> shareBeforeClose(List<NodeId> others, Set<NodeId> holders) {
     List<NodeId> answering = new ArrayList<>(others);
     progressNanos = scope.nowNanos();
     CompletableFuture<Void> shared =
         forEachSnapshot(giving ->
-            driver.isUnpublished(giving.snapshot)
+            driver.isUnpublished(giving.snapshot) || driver.isSuperseded(giving.snapshot)
                 ? DONE
                 : giving.shareUnlessAbsent(answering, holders));
     failOnStall(shared);
@@ -157,8 +165,12 @@ final class SnapshotHandoff {
     CompletableFuture<Void> shareUnlessAbsent(List<NodeId> nodes, Set<NodeId> holders) {
       return survey(nodes, SURVEY_TIMEOUT)
           .thenCompose(_ -> {
-            nodes.retainAll(absent.stream().anyMatch(holders::contains) ? Set.of() : held.keySet());
             held.values().forEach(left::andNot);
+            absent.retainAll(holders);
+            if (!absent.isEmpty() && !left.isEmpty()) {
+              log.info("rows not handed off, keep the disk of this node or of nodes={}", absent);
+            }
+            nodes.retainAll(absent.isEmpty() ? held.keySet() : Set.of());
             return nodes.isEmpty() || left.isEmpty()
                 ? DONE
                 : channel.inTurn(this::giveToEmptiest).thenRun(this::requireHeld);
@@ -212,7 +224,13 @@ final class SnapshotHandoff {
       return scope
           .<List<RangeCopy.Range>>blocking(
               channel.disk(), () -> paths.stream().map(SnapshotHandoff.this::rangeOf).toList())
-          .thenCompose(ranges -> channel.write(node, snapshot, ranges, this::read));
+          .thenCompose(ranges ->
+              channel.write(node, snapshot, ranges, this::read).thenRun(() -> expectMerge(ranges)));
+    }
+
+    private void expectMerge(List<RangeCopy.Range> files) {
+      long bytes = files.stream().mapToLong(RangeCopy.Range::to).sum();
+      progressNanos = scope.nowNanos() + bytes * MERGE_NANOS_PER_BYTE;
     }
 
     private CompletableFuture<byte[]> read(RangeCopy.Piece piece) {
