@@ -86,7 +86,8 @@ class ArchivedBestTest {
             fleet.master(20).run(run).keepBest(model -> Math.abs(model.step() - 6)).open()) {
       assertThat(fleet.succeeds(master.report())).isEqualTo(!fails);
       CheckpointInfo best = fleet.await(master.best()).orElseThrow();
-      assertThat(fleet.await(TrainingModel.read(store, best)).lineage()).isEmpty();
+      assertThat(fleet.await(TrainingModel.read(store, best)).metadata())
+          .containsOnlyKeys("model", "step");
       fleet.await(store.whenArchived());
       List<CheckpointId> pins = fleet.await(store.pinnedBy("best of job"));
       assertThat(pins).startsWith(best.id());
