@@ -86,6 +86,18 @@ final class StateSaver {
   /** The tensors that are skipped in a step without their gradient. */
   private List<Integer> tensorLengths = List.of();
 
+  /** True if the checkpoints tell later runs whether this run has finished. */
+  private final boolean marksUnfinished;
+
+  /** The first of the unfinished runs that directly precede this run; else this run. */
+  private long unfinishedSince;
+
+  /** True if the last checkpoint that this run has begun to save is marked as unfinished. */
+  private boolean isMarkedUnfinished;
+
+  /** True once the application has asked the job to end early. */
+  private boolean isFinishing;
+
   private boolean closed;
 
   /** The checkpoint from which the state comes. */
@@ -124,6 +136,8 @@ final class StateSaver {
     this.onIdle = onIdle;
     this.parameters = plan.initial().length;
     this.session = plan.session();
+    this.marksUnfinished = plan.validation().isPresent() && run.number() > 0;
+    this.unfinishedSince = run.number();
   }
 
   /**
@@ -138,6 +152,7 @@ final class StateSaver {
     CheckpointStore store = checkpoints.get();
     return journal
         .resume(store, run)
+        .thenCompose(newest -> findUnfinishedRuns(store).thenApply(_ -> newest))
         .thenCompose(newest ->
             newest.isEmpty()
                 ? CompletableFuture.completedFuture(fresh.filled())
@@ -148,6 +163,51 @@ final class StateSaver {
                     .thenCombine(
                         StateShardCodec.lineageOf(store, newest.get()),
                         (state, lineage) -> resume(newest.get(), state, lineage)));
+  }
+
+  /** The journal has brought the job's newest checkpoint to this node, even of an earlier run. */
+  private CompletableFuture<Void> findUnfinishedRuns(CheckpointStore store) {
+    if (!marksUnfinished) {
+      return CompletableFuture.allOf();
+    }
+    return store
+        .list()
+        .thenCompose(all ->
+            all.stream()
+                .filter(info -> StateShardCodec.jobOf(info).equals(Optional.of(run.job())))
+                .findFirst()
+                .map(newest -> readMark(store, newest))
+                .orElseGet(CompletableFuture::allOf));
+  }
+
+  private CompletableFuture<Void> readMark(CheckpointStore store, CheckpointInfo newest) {
+    return StateShardCodec.unfinishedSince(store, newest)
+        .thenAccept(since -> {
+          unfinishedSince = since.orElse(run.number());
+          isMarkedUnfinished = since.isPresent() && !run.isOtherRun(newest);
+        })
+        .exceptionally(problem -> {
+          log.warn(
+              "outcome of the last run not read, it counts as finished job={} reason={}",
+              run.job(),
+              FailureInspector.reason(problem));
+          return null;
+        });
+  }
+
+  /** No run from this number on has finished. Valid once the state has been read. */
+  long unfinishedSince() {
+    return unfinishedSince;
+  }
+
+  /** Lets the next checkpoints count as the end of the run. */
+  void finishEarly() {
+    isFinishing = true;
+  }
+
+  /** Returns whether later runs would take this run for a failed one, unless it saves again. */
+  boolean looksUnfinished() {
+    return isMarkedUnfinished && waiting.isEmpty();
   }
 
   private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
@@ -335,10 +395,14 @@ final class StateSaver {
     CheckpointStore store = checkpoints.get();
     try {
       Map<String, String> marked = run.mark(StateShardCodec.metadataOf(save.state(), metadata));
+      isMarkedUnfinished = marksUnfinished && !isFinishing && save.step() < run.steps();
+      RunProvenance lineage = lineage(save.step());
       Map<String, ShardSource> shards =
           StateShardCodec.withRun(
               StateShardCodec.shards(save.state(), data),
-              lineage(save.step()),
+              isMarkedUnfinished
+                  ? StateShardCodec.markUnfinished(lineage, unfinishedSince)
+                  : lineage,
               order(),
               !tensorLengths.isEmpty());
       snapshotOf(save)

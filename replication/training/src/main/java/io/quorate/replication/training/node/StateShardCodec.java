@@ -39,6 +39,10 @@ import java.util.concurrent.CompletableFuture;
  * cluster adds the shard {@code lineage}: see {@link RunProvenance}. The shard {@code order}, with
  * the single byte 1, marks a run whose {@link ShardSumTree} is not chained; 0.3.0 ignores it. The
  * shard {@code skips}, with the same byte, marks a run that skips tensors without a gradient.
+ *
+ * <p>Before the end of a numbered run that keeps its best checkpoint, the lineage has the entry
+ * {@code unfinished.since}: no run from that number on has finished. Users do not see the entry. A
+ * shard of its own would keep 0.4.0 from resuming with other settings.
  */
 public final class StateShardCodec {
   private static final String JOB = "job";
@@ -51,6 +55,7 @@ public final class StateShardCodec {
   private static final String TUNING = "tuning";
   private static final String SLOT = "slot-";
   private static final String RESIDUAL = "residual-";
+  private static final String UNFINISHED = "unfinished.since";
 
   /** The shard that contains the model. */
   public static final String PARAMETERS = "parameters";
@@ -196,8 +201,33 @@ public final class StateShardCodec {
     return all;
   }
 
+  /** Adds the mark that no run from the number {@code run} on has finished. */
+  static RunProvenance markUnfinished(RunProvenance lineage, long run) {
+    Map<String, String> entries = new TreeMap<>(lineage.entries());
+    entries.put(UNFINISHED, Long.toString(run));
+    return new RunProvenance(entries);
+  }
+
+  /** The number in the mark of {@link #markUnfinished}; empty if there is no such mark. */
+  static CompletableFuture<Optional<Long>> unfinishedSince(
+      CheckpointStore store, CheckpointInfo checkpoint) {
+    return markedLineageOf(store, checkpoint)
+        .thenApply(
+            lineage -> Optional.ofNullable(lineage.entries().get(UNFINISHED)).map(Long::valueOf));
+  }
+
   /** The lineage of {@code checkpoint}, which is empty if it has none. */
   public static CompletableFuture<RunProvenance> lineageOf(
+      CheckpointStore store, CheckpointInfo checkpoint) {
+    return markedLineageOf(store, checkpoint)
+        .thenApply(lineage -> {
+          Map<String, String> entries = new TreeMap<>(lineage.entries());
+          entries.remove(UNFINISHED);
+          return new RunProvenance(entries);
+        });
+  }
+
+  private static CompletableFuture<RunProvenance> markedLineageOf(
       CheckpointStore store, CheckpointInfo checkpoint) {
     return has(checkpoint, LINEAGE)
         ? bytes(store, checkpoint, LINEAGE).thenApply(RunProvenance::decode)
@@ -248,7 +278,7 @@ public final class StateShardCodec {
     Set<String> names = new TreeSet<>(same ? shards(like, "").keySet() : Set.of());
     checkpoint.shards().stream()
         .map(ShardInfo::name)
-        .filter(name -> same ? name.equals(TUNING) : !Set.of(DATA, LINEAGE, ORDER).contains(name))
+        .filter(name -> same ? name.equals(TUNING) : isState(name))
         .forEach(names::add);
     for (String name : names) {
       if (name.equals(CLOCKS) || name.equals(TUNING)) {
@@ -267,6 +297,12 @@ public final class StateShardCodec {
       StateAdapter.Saved saved = saved(checkpoint, contents, vectors, like);
       return same ? state(saved) : StateAdapter.adapt(saved, expected.get(OPTIMIZER), like);
     });
+  }
+
+  private static boolean isState(String shard) {
+    return Set.of(PARAMETERS, CLOCKS, TUNING).contains(shard)
+        || shard.startsWith(SLOT)
+        || shard.startsWith(RESIDUAL);
   }
 
   private static boolean isSameModel(Map<String, String> saved, Map<String, String> expected) {
