@@ -123,9 +123,8 @@ final class RestoreRun {
    */
   void write(boolean replace, List<ReportedComponent> emptied) throws IOException {
     // A merge leaves the options of existing topics as they are. But a failed restore may have
-    // created these topics, and only a whole one leaves a record of its failure.
-    Set<String> keptTopics =
-        replace || !targets.isWhole() || followsFailure() ? Set.of() : chosenTopics();
+    // created these topics.
+    Set<String> keptTopics = replace || followsFailure() ? Set.of() : chosenTopics();
     mark("begin-restore");
     try {
       if (replace) {
@@ -205,10 +204,10 @@ final class RestoreRun {
     if (!targets.in(ArchiveLayer.TOPICS).isEmpty()) {
       ClusterSurvey survey = targets.inventory().survey();
       // Nodes of 0.4.0 lack the action.
-      survey
-          .components(part ->
-              part.kind().equals("coordination") && part.fields().containsKey("marksTopics"))
-          .stream()
+      survey.ofKind("coordination").stream()
+          .map(parts ->
+              parts.stream().filter(part -> part.fields().containsKey("marksTopics")).toList())
+          .filter(parts -> !parts.isEmpty())
           .findFirst()
           .map(survey::best)
           .ifPresent(part -> session.act(part, "mark-topics", Report.of("topics", restored)));

@@ -169,6 +169,7 @@ class TopicRestoreTest {
     assertThat(markedBy("--replace")).containsExactly("*", "mails", "orders");
     assertThat(markedBy("--replace --only=topic/orders")).containsExactly("*", "orders");
     assertThat(markedBy("--merge")).containsExactly("*");
+    assertThat(markedBy("--merge --only=topic/orders")).containsExactly("*");
     source.await(bus(source).delete("mails"));
     assertThat(markedBy("--merge")).containsExactly("*", "mails");
 
