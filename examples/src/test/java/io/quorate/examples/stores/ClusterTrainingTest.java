@@ -815,9 +815,10 @@ class ClusterTrainingTest {
     }
   }
 
-  @Test
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
   @Tag("slow")
-  void a_job_falls_back_to_older_archived_rows_only_once_all_members_answer() {
+  void a_job_falls_back_to_older_archived_rows_only_once_all_members_answer(boolean isUp) {
     MemoryBucket bucket = new MemoryBucket();
     float[] expected;
     try (var fleet = new Fleet<>(5, "a b c", cluster -> withArchive(cluster, bucket))) {
@@ -833,10 +834,18 @@ class ClusterTrainingTest {
       bucket.beforeRead =
           name -> fleet.sim.takeTime(Duration.ofMillis(name.equals("quorate-rows") ? 10_000 : 1));
       String absent = masterOf(fleet, Node::job).equals("z") ? "y" : "z";
-      fleet.ready().node(absent).kill();
+      fleet.ready();
+      if (isUp) {
+        fleet.await(fleet.on(absent).job.shutdown());
+        fleet.await(fleet.on(absent).tables.shutdown());
+      } else {
+        fleet.node(absent).kill();
+      }
       assertThatThrownBy(() -> fleet.await(fleet.on("x").job.model()))
-          .hasMessageContaining(absent + " does not answer, and may have the rows");
+          .hasMessageContaining(
+              absent + (isUp ? "" : " does not answer, and") + " may have the rows");
 
+      fleet.node(absent).kill();
       fleet.restartAll();
       fleet.node(absent).restart();
       assertThat(fleet.await(fleet.on("x").job.model()).step()).isEqualTo(STEPS);

@@ -36,9 +36,10 @@ import java.util.function.Supplier;
  *
  * <p>Before {@code can-stop} agrees, the node passes on the rows of checkpoints that no other node
  * has, as after the replacement of another disk. It does not if the options have one copy, or if no
- * other node with the tables answers within five seconds. Without an archive, a closing cluster
- * passes on such rows of the newest checkpoint, if the tables are still open on this node and on
- * all members that have ever opened them. It stops waiting after 30 s without progress.
+ * other node with the tables answers within five seconds. A closing cluster passes on such rows of
+ * the newest checkpoint, unless the checkpoint store with the job's name has an archive. The tables
+ * must still be open on this node, and on all members that have ever opened them. The node stops
+ * waiting after 30 s without progress, plus 200 s for each gigabyte that the receiver has to merge.
  *
  * <p>A job is refused if it omits a table that has rows, or changes a table's width or optimizer,
  * or the number of slots. Imports and exports continue when nodes fail, join or leave.
@@ -50,8 +51,9 @@ import java.util.function.Supplier;
  * none, and otherwise after the step timeout. The nodes need room for twice their rows meanwhile.
  * If the archived rows are damaged or missing, the master waits for nodes until the step timeout.
  * It then logs an error, and resumes from the newest whole checkpoint in the archive. It fails if
- * there is none, if the nodes have a newer one whole, or if a member of the cluster does not
- * answer. {@link #serve} never uses an older checkpoint.
+ * there is none, if the nodes have a newer one whole, or if a member of the cluster does not answer
+ * or has closed its tables. Without a cluster, it cannot know of absent nodes. {@link #serve} never
+ * uses an older checkpoint.
  */
 public final class ParameterStore implements Lifecycle {
   private final ParameterNode node;

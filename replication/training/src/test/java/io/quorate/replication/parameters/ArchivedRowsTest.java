@@ -534,6 +534,10 @@ class ArchivedRowsTest {
       assertThat(job.sim.await(led.list(), LIMIT))
           .extracting(CheckpointInfo::step)
           .containsExactly(20L);
+
+      List<CheckpointId> ids = bucket.list();
+      ids.subList(1, 3).forEach(id -> job.sim.await(led.pin(id, "best of job"), LIMIT));
+      assertThat(job.sim.await(led.pinnedBy("best of job"), LIMIT)).containsExactly(ids.get(1));
     }
   }
 

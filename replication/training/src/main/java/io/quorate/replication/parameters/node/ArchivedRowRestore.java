@@ -9,6 +9,7 @@ import io.quorate.core.future.FutureCombinators;
 import io.quorate.core.lifecycle.Scope;
 import io.quorate.core.remote.RangeCopy;
 import io.quorate.core.storage.StorageException;
+import io.quorate.core.transport.failure.NoServiceException;
 import io.quorate.core.transport.failure.PeerRefusedException;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
@@ -25,6 +26,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -46,6 +48,7 @@ final class ArchivedRowRestore {
    * The tables that receive the rows.
    *
    * @param holders finds the nodes that may have snapshots; called on the loop
+   * @param openers the members that have ever opened the tables; none without a cluster
    * @param servers the number of nodes that the rows need
    */
   record Tables(
@@ -53,6 +56,7 @@ final class ArchivedRowRestore {
       Scope scope,
       SnapshotChannel channel,
       Supplier<CompletableFuture<Collection<NodeId>>> holders,
+      Supplier<Set<NodeId>> openers,
       int servers) {}
 
   private final Tables tables;
@@ -139,12 +143,17 @@ final class ArchivedRowRestore {
         });
   }
 
-  /** A node that keeps no rows refuses the question. */
+  /** A node that keeps no rows refuses the question. Closed tables may have rows on their disk. */
   private CompletableFuture<BitSet> slotsOn(NodeId node) {
     return channel
         .slotsOn(node, snapshot, SnapshotChannel.TIMEOUT)
         .exceptionally(failure -> {
-          if (FailureInspector.cause(failure) instanceof PeerRefusedException) {
+          Throwable cause = FailureInspector.cause(failure);
+          if (cause instanceof NoServiceException && tables.openers.get().contains(node)) {
+            throw new RefusedException(
+                node + " may have the rows: open the tables there, or remove that node");
+          }
+          if (cause instanceof PeerRefusedException) {
             return new BitSet();
           }
           throw new RefusedException(

@@ -53,8 +53,8 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
 
   private int again;
 
-  /** Selects the checkpoints that {@link #latest} has skipped, since their rows are lost. */
-  private volatile Predicate<CheckpointInfo> isSkipped = _ -> false;
+  /** Selects the ids that {@link #latest} has skipped, since the job's rows are lost there. */
+  private volatile Predicate<CheckpointId> isSkipped = _ -> false;
 
   JointCheckpointStore(
       CheckpointStore store, SlotLeaderDriver leader, EventLoop loop, String job, Start start) {
@@ -93,11 +93,7 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   }
 
   private CheckpointInfo skipTo(CheckpointInfo older, CheckpointInfo newest) {
-    isSkipped =
-        info ->
-            info.id().compareTo(older.id()) > 0
-                && info.id().compareTo(newest.id()) <= 0
-                && StateShardCodec.jobOf(info).equals(Optional.of(job));
+    isSkipped = id -> id.compareTo(older.id()) > 0 && id.compareTo(newest.id()) <= 0;
     return older;
   }
 
@@ -192,8 +188,12 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
   public CompletableFuture<List<CheckpointInfo>> list() {
     return store
         .list()
-        .thenApply(all ->
-            all.stream().filter(isSkipped.negate()).map(JointCheckpointStore::plain).toList());
+        .thenApply(
+            all -> all.stream().filter(this::isUsable).map(JointCheckpointStore::plain).toList());
+  }
+
+  private boolean isUsable(CheckpointInfo info) {
+    return !isSkipped.test(info.id()) || !StateShardCodec.jobOf(info).equals(Optional.of(job));
   }
 
   @Override
@@ -216,9 +216,12 @@ final class JointCheckpointStore implements ScheduledCheckpointStore {
     return store.unpin(id, holder);
   }
 
+  /** Omits skipped checkpoints, like {@link #list}. */
   @Override
   public CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
-    return store.pinnedBy(holder);
+    return store
+        .pinnedBy(holder)
+        .thenApply(ids -> ids.stream().filter(isSkipped.negate()).toList());
   }
 
   @Override

@@ -53,6 +53,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -100,6 +101,9 @@ public final class ParameterNode {
 
   /** Empty without a cluster, and while the tables are only maintained. */
   private volatile Optional<TableLeaderStandby> standby = Optional.empty();
+
+  /** The members that have ever opened the tables; none without a cluster. */
+  private volatile Supplier<Set<NodeId>> openers = Set::of;
 
   private final Map<Integer, Callable<InputStream>> imports = new ConcurrentSkipListMap<>();
   private final List<MessageBus> announcements = new CopyOnWriteArrayList<>();
@@ -157,6 +161,8 @@ public final class ParameterNode {
     AgreedTableLeader leader =
         new AgreedTableLeader(cluster.agreed("tables-leader." + training.job()));
     ParameterNode node = open(cluster.environment(), training, options, leader);
+    ComponentId id = new ComponentId("tables", node.job.name);
+    node.openers = () -> CatalogAccess.of(cluster).knownHolders(id);
     if (node.claim.isForMaintenance()) {
       node.closeWhenLed(cluster);
     } else {
@@ -164,7 +170,7 @@ public final class ParameterNode {
       node.standBy(cluster, leader);
       node.host.ifPresent(rows ->
           node.registrations.add(
-              ClosingStage.HANDOFFS.add(node.environment, () -> node.handOff(cluster, rows))));
+              ClosingStage.HANDOFFS.add(node.environment, () -> node.handOff(rows))));
       new TableShape(options.directory(), node.job.layout())
           .shared()
           .publish(cluster, TableShape.valueName(training.job()), node.loop);
@@ -174,7 +180,7 @@ public final class ParameterNode {
   }
 
   /** Secures the rows of a closing node in the archive, or else on other nodes. */
-  private CompletableFuture<Void> handOff(ClusterNode cluster, RowServerDriver rows) {
+  private CompletableFuture<Void> handOff(RowServerDriver rows) {
     boolean hasArchive =
         JobStoreRegistry.of(environment)
             .named(job.name)
@@ -182,13 +188,12 @@ public final class ParameterNode {
             .isPresent();
     return CompletableFuture.allOf(
         uploads.whenRowsAreSpare(rows::highestStep),
-        hasArchive ? CompletableFuture.allOf() : shareSoleCopies(cluster));
+        hasArchive ? CompletableFuture.allOf() : shareSoleCopies());
   }
 
-  private CompletableFuture<Void> shareSoleCopies(ClusterNode cluster) {
-    ComponentId id = new ComponentId("tables", job.name);
+  private CompletableFuture<Void> shareSoleCopies() {
     return operations
-        .handOffBeforeClose(CatalogAccess.of(cluster).knownHolders(id))
+        .handOffBeforeClose(openers.get())
         .exceptionally(failure -> {
           log.warn(
               "rows not handed off, keep this node's disk job={} reason={}",
@@ -316,7 +321,7 @@ public final class ParameterNode {
       CheckpointStore store, CheckpointInfo checkpoint) {
     ArchivedRowRestore.Tables tables =
         new ArchivedRowRestore.Tables(
-            job, loop, operations.channel(), operations::holders, options.servers());
+            job, loop, operations.channel(), operations::holders, openers, options.servers());
     return Optional.of(archivesOf(store))
         .filter(archives -> !archives.isEmpty())
         .map(archives -> new ArchivedRowRestore(tables, store, checkpoint, archives));
